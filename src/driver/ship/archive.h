@@ -63,6 +63,11 @@ int hf_archive_expect(struct hf_ship *ship, const char *name);
 bool hf_archive_has(const struct hf_ship *ship, const char *name);
 bool hf_archive_has_encoded(const struct hf_ship *ship);
 
+/* Appends to a list of consecutive log files. One stray or damaged name can imply billions of them,
+ * so a list that reaches the limit ends with a name that no archive has. Returns false then. */
+bool hf_archive_chain_add(json_t *names, const char *name);
+extern size_t hf_archive_chain_max; /* tests lower it */
+
 /* Where a scan of these consecutive log files for a time can continue instead of at `first`: the
  * last file with a commit, of the ordinary ones that were finished before that time. */
 size_t hf_archive_skip(const struct hf_ship *ship, const json_t *names, size_t first,

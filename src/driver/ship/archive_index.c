@@ -169,6 +169,15 @@ bool hf_archive_has_encoded(const struct hf_ship *ship)
     return false;
 }
 
+size_t hf_archive_chain_max = 1U << 20;
+
+bool hf_archive_chain_add(json_t *names, const char *name)
+{
+    bool fits = json_array_size(names) < hf_archive_chain_max;
+    hf_ship_add(names, "%s%s", name, fits ? "" : " (too far from the base backup)");
+    return fits;
+}
+
 size_t hf_archive_skip(const struct hf_ship *ship, const json_t *names, size_t first,
                        uint64_t time_ms)
 {

@@ -38,8 +38,10 @@ static unsigned long long offset_of(const json_t *cut)
 void hf_mariadb_needs(const json_t *cut, const char *first, json_t *files)
 {
     unsigned last = hf_mariadb_file_number(hf_json_text(cut, "file"));
+    unsigned line = (unsigned)hf_json_int(cut, "line");
     for (unsigned n = hf_mariadb_file_number(first); n && n <= last; n++)
-        hf_ship_add(files, HF_MARIADB_SHIPPED, (unsigned)hf_json_int(cut, "line"), n);
+        if (!hf_archive_chain_add(files, hf_ship_path(HF_MARIADB_SHIPPED, line, n).text))
+            return;
 }
 
 static void explain_logs(const struct hf_ship *ship, const json_t *cut, const char *home,

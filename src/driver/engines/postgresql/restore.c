@@ -57,7 +57,8 @@ void hf_postgresql_needs(const json_t *cut, const char *first, json_t *files)
     for (uint64_t at = hf_postgresql_position_of(first, bytes); bytes && at && at <= last;
          at += bytes) {
         hf_wal_name(hf_postgresql_timeline_at(cut, at + bytes), at, bytes, name);
-        hf_ship_add(files, "%s", name);
+        if (!hf_archive_chain_add(files, name))
+            return;
     }
 }
 
