@@ -126,7 +126,7 @@ static bool leads_to(struct hf_ship *ship, const json_t *before, const json_t *b
 {
     if (!hf_base_serves(before, base) ||
         (hf_json_text(ship->order, "site")[0] &&
-         hf_json_int(base, "line") > hf_json_int(before, "line") + 1))
+         hf_json_count(base, "line") > hf_json_count(before, "line") + 1))
         return false;
     if (hf_json_int(before, "line") == hf_json_int(base, "line"))
         return true;

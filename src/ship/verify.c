@@ -203,9 +203,9 @@ struct hf_ship_path hf_verify_fingerprint(struct hf_ship *ship, const json_t *po
  * the server has reused log file names. A fingerprint is better evidence, as it needs no clock. */
 static bool postdates(const json_t *base, const json_t *point)
 {
-    json_int_t marked_ms = (json_int_t)hf_json_int(point, "marked_ms");
+    uint64_t marked_ms = hf_json_count(point, "marked_ms");
     return marked_ms && !hf_json_text(point, "fingerprint")[0] &&
-           (json_int_t)hf_json_int(base, "time_ms") > marked_ms + HF_SHIP_SKEW_MS;
+           hf_json_count(base, "time_ms") > marked_ms + HF_SHIP_SKEW_MS;
 }
 
 /* The file itself is intact, and later restore points may use it. */

@@ -77,7 +77,7 @@ int hf_repo_stat(const char *user, const char *path, struct stat *ret)
         return -1;
     }
     *ret = (struct stat){.st_size = (off_t)listing.files[0].bytes};
-    ret->st_blocks = (ret->st_size + SECTOR - 1) / SECTOR;
+    ret->st_blocks = ret->st_size / SECTOR + (ret->st_size % SECTOR != 0);
     ret->st_ctime = ret->st_mtime = (time_t)listing.files[0].changed_s;
     return 0;
 }
