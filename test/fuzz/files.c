@@ -187,3 +187,17 @@ void fuzz_put(const char *name, struct fuzz_part part)
 {
     fuzz_write(name, part.text, part.size);
 }
+
+#ifdef __clang__
+__attribute__((no_sanitize("coverage")))
+#endif
+uint32_t
+fuzz_crc(uint32_t polynomial, uint32_t sum, const void *bytes, size_t count)
+{
+    for (const uint8_t *at = bytes; count--; at++) {
+        sum ^= *at;
+        for (int bit = 0; bit < 8; bit++)
+            sum = sum >> 1 ^ (sum & 1 ? polynomial : 0);
+    }
+    return sum;
+}

@@ -41,4 +41,8 @@ void fuzz_write(const char *name, const void *bytes, size_t size);
 bool fuzz_try_write(const char *name, const void *bytes, size_t size); /* a name from the input */
 void fuzz_put(const char *name, struct fuzz_part part);
 
+/* Continues a bit-reversed CRC, for a target that corrects the checksums of its input. */
+#define FUZZ_CRC32 0xedb88320U
+uint32_t fuzz_crc(uint32_t polynomial, uint32_t sum, const void *bytes, size_t count);
+
 #endif

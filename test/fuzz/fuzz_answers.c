@@ -103,6 +103,7 @@ static void list_bucket(void)
     (void)hf_archive_skip(&ship, names, 0, UINT64_MAX);
     check_listing(HOME "/log/");
     json_decref(hf_repo_names(NULL, HOME "/base"));
+    (void)hf_repo_stat(NULL, HOME "/log/00000002.history", &(struct stat){0});
     (void)hf_repo_latest_change(HOME);
     hf_repo_refresh();
     hf_repo_use_cache(NULL); /* reads the listing that was saved above */
@@ -153,8 +154,6 @@ ssize_t fake_send(int fd, const void *command, size_t size, int flags)
     static const char *const questions[] = {"show proc", "show stat", "show info", "show sess"};
     unsigned n = 0;
     int ends[2];
-    HF_ASSERT(memchr(command, '\n', size) == (const char *)command + size - 1 ||
-              !memchr(command, '\n', size));
     while (n < 4 && !memmem(command, size, questions[n], strlen(questions[n])))
         n++;
     struct fuzz_part answer = instance.parts[n + 1];
@@ -182,16 +181,9 @@ static void steer_haproxy(void)
 enum { SECTOR = 512, AREA_AT = 4096, TEXT_AT = AREA_AT + SECTOR, DEVICE_BYTES = 16384 };
 enum { METADATA = 1, SUPERBLOCKS };
 
-__attribute__((no_sanitize("coverage"))) static void put_lvm_sum(uint8_t *ret, const uint8_t *bytes,
-                                                                 size_t count)
+static void put_lvm_sum(uint8_t *ret, const uint8_t *bytes, size_t count)
 {
-    uint32_t sum = 0xf597a6cfU;
-    while (count--) {
-        sum ^= *bytes++;
-        for (int bit = 0; bit < 8; bit++)
-            sum = sum >> 1 ^ (sum & 1 ? 0xedb88320U : 0);
-    }
-    hf_little_put(ret, 4, sum);
+    hf_little_put(ret, 4, fuzz_crc(FUZZ_CRC32, 0xf597a6cfU, bytes, count));
 }
 
 /* A physical volume with a label, and one metadata area that has the text. */

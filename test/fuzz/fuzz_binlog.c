@@ -4,6 +4,9 @@
  * Two files of the input serve as the binary log, the relay log and the archive. The readers of
  * both dialects get every input. meson.build makes restore_split.c split short statements too.
  */
+// NOLINTNEXTLINE(bugprone-suspicious-include): its parsers are static
+#include "driver/engines/mariadb/copy_errant.c"
+
 #include <fcntl.h>
 #include <limits.h>
 #include <stdlib.h>
@@ -17,7 +20,7 @@
 #include "files.h"
 
 enum { OLDER, NEWER, STATE, APPLIED, INDEX, BACKUP_INFO };
-enum { TABLE_MAP = 19, CHECKSUM = 4, EVENT_HEAD = sizeof(struct hf_binlog_event) };
+enum { FORMAT = 15, TABLE_MAP = 19, CHECKSUM = 4, EVENT_HEAD = sizeof(struct hf_binlog_event) };
 
 static struct fuzz_instance instance;
 
@@ -85,6 +88,18 @@ static void check_positions(const char *first, const char *second)
         return;
     HF_ASSERT(hf_gtids_cover(&again, &a) && hf_gtids_cover(&again, &b));
     HF_ASSERT(hf_gtids_cover(&a, &b) == hf_gtids_cover(&a, &again));
+}
+
+static void check_errant(const char *state, struct hf_gtids applied)
+{
+    struct history history = {.state = hf_ship_path("%s", state + (state[0] == ',')), .server = 77};
+    struct hf_gtids replicated = applied;
+    char position[HF_GTID_TEXT];
+    (void)split_state(&history, &replicated);
+    HF_ASSERT(hf_gtids_cover(&replicated, &applied));
+    hf_gtids_text(&replicated, position);
+    (void)replicated_state(&history, position);
+    (void)hf_mariadb_is_harmless(state);
 }
 
 static void check_sets(const char *a, const char *b)
@@ -174,17 +189,6 @@ static void read_archive(void)
     hf_ship_close(&fd);
 }
 
-__attribute__((no_sanitize("coverage"))) static uint32_t crc32_of(const char *bytes, size_t count)
-{
-    uint32_t sum = UINT32_MAX;
-    while (count--) {
-        sum ^= (uint8_t)*bytes++;
-        for (int bit = 0; bit < 8; bit++)
-            sum = sum >> 1 ^ (sum & 1 ? 0xedb88320U : 0);
-    }
-    return ~sum;
-}
-
 struct census {
     size_t events, wrong; /* other than table maps; with a wrong checksum */
     bool summed;
@@ -201,10 +205,10 @@ static struct census take_census(char *log, size_t size)
             break;
         census.events += event.type != TABLE_MAP;
         char *stated = log + at + event.length - CHECKSUM;
-        uint32_t sum = crc32_of(log + at, event.length - CHECKSUM);
+        uint32_t sum = ~fuzz_crc(FUZZ_CRC32, UINT32_MAX, log + at, event.length - CHECKSUM);
         if (at == HF_BINLOG_FIRST_EVENT)
             census.summed =
-                event.length > EVENT_HEAD + CHECKSUM && stated[-1] == 1 && event.type == 15;
+                event.length > EVENT_HEAD + CHECKSUM && stated[-1] == 1 && event.type == FORMAT;
         census.wrong += memcmp(stated, &sum, CHECKSUM) != 0;
         memcpy(stated, &sum, CHECKSUM);
     }
@@ -251,6 +255,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     fuzz_write("data/binlog.index", index, strlen(index));
     fuzz_put("data/" HF_MARIADB_RELAY ".index", parts[INDEX]);
     (void)hf_gtids_add(&applied, parts[APPLIED].text);
+    check_errant(parts[STATE].text, applied);
     compare_logs(parts[STATE].text, &applied);
     read_relay_log(&applied);
     read_archive();

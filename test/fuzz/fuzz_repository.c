@@ -20,6 +20,22 @@ enum { ENGINE, FILES };
 
 static struct fuzz_instance instance;
 
+/* The program that unpacks a base backup seems to run, so that the backup is decoded. */
+FUZZ_REPLACES(hf_ship_start);
+pid_t fake_hf_ship_start(struct hf_ship *ship, const struct hf_ship_program *program)
+{
+    (void)ship;
+    json_decref(program->argv);
+    return INT_MAX;
+}
+
+FUZZ_REPLACES(hf_ship_wait);
+int fake_hf_ship_wait(pid_t pid)
+{
+    (void)pid;
+    return 0;
+}
+
 static void write_files(json_t *files)
 {
     for (void *at = json_object_iter(files); at; at = json_object_iter_next(files, at)) {
@@ -45,7 +61,7 @@ static void list(struct hf_ship *cluster)
         HF_ASSERT(cluster->error.text[0]);
 }
 
-/* The steps of a restore up to the first program that it runs. */
+/* The steps of a restore that precede the start of a server. */
 static void plan_restore(struct hf_ship *ship, json_t *mark)
 {
     json_t *cut = json_object_get(json_object_get(mark, "instances"), "db");
@@ -59,6 +75,7 @@ static void plan_restore(struct hf_ship *ship, json_t *mark)
     (void)hf_verify_log(&verifier, base, cut);
     (void)hf_verify_keys(&verifier, base, cut);
     (void)hf_restore_scan(ship, base, cut);
+    (void)hf_base_extract(ship, base, "base.tar", ship->data, json_array());
     (void)hf_config_files_restore(ship, hf_json_text(base, "path"), HF_SHIP_LATEST);
     json_auto_t *request =
         json_pack("{s:s, s:s, s:s}", "action", "restore", "base", hf_json_text(base, "path"),
@@ -79,7 +96,7 @@ static void restore(json_t *order, struct hf_ship *cluster, struct hf_ship *ship
     }
 }
 
-/* Retention never removes the only base backup that is intact. */
+/* Retention never removes all base backups. */
 static void judge_retention(struct hf_ship *ship, json_t *bases)
 {
     const struct hf_shipper *shipper = hf_store_shipper(ship);
@@ -107,6 +124,7 @@ static void maintain(struct hf_ship *ship)
     json_auto_t *bases = hf_store_bases(ship);
     hf_verifier_init(&verifier, ship, HF_VERIFY_QUICK);
     (void)hf_owner_check(ship);
+    (void)hf_retention_now(ship);
     (void)hf_range_update(ship, status);
     (void)hf_verify_pass(&verifier, HF_VERIFY_ALL);
     hf_verify_manifests(&verifier);
@@ -128,6 +146,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
                                                       10, "keep_ms", (json_int_t)hf_wall_ms(),
                                                       "cluster_id", "c1", "addresses", "a")) == 0);
     json_auto_t *own = hf_order_marked(order, "db", part);
+    hf_ship_set_text(own, "site", "b");
     hf_ship_init(&cluster, order);
     hf_ship_init(&ship, own);
     ship.into = ship.folder;

@@ -14,6 +14,8 @@
 #include "driver/engines/postgresql/wal.h"
 #include "files.h"
 
+#define CRC32C 0x82f63b78U
+
 enum { RECORDS, DAMAGE, OWN_HISTORY, OTHER_HISTORY, CONTROL, CONTROL_TEXT };
 enum { PAGE = 1024, SEGMENT = 4 * PAGE, SEGMENTS = 4, ORIGIN = SEGMENT, TIMELINE = 3 };
 enum { HEAD = 24, LONG_HEAD = 40, INFO_AT = 16, KIND_AT = 17, SUM_AT = 20, SWITCH = 0x40 };
@@ -57,17 +59,6 @@ int fake_hf_postgresql_redirect_tablespace(const struct hf_driver_request *reque
     return 0;
 }
 
-__attribute__((no_sanitize("coverage"))) static uint32_t crc32c(uint32_t sum, const uint8_t *bytes,
-                                                                size_t count)
-{
-    while (count--) {
-        sum ^= *bytes++;
-        for (int bit = 0; bit < 8; bit++)
-            sum = sum >> 1 ^ (sum & 1 ? 0x82f63b78U : 0);
-    }
-    return sum;
-}
-
 static void begin_page(struct image *image, uint32_t left)
 {
     const struct {
@@ -95,7 +86,8 @@ static void add_record(struct image *image, uint8_t *record, uint32_t length)
     uint64_t link = ORIGIN + image->previous;
     memcpy(record, &length, sizeof(length));
     memcpy(record + 8, &link, sizeof(link));
-    uint32_t sum = ~crc32c(crc32c(UINT32_MAX, record + HEAD, length - HEAD), record, SUM_AT);
+    uint32_t sum = ~fuzz_crc(CRC32C, fuzz_crc(CRC32C, UINT32_MAX, record + HEAD, length - HEAD),
+                             record, SUM_AT);
     memcpy(record + SUM_AT, &sum, sizeof(sum));
     image->previous = image->at;
     for (size_t done = 0, piece; done < length; done += piece, image->at += piece) {
