@@ -243,7 +243,7 @@ int fake_hf_mariadb_ship_ask(struct hf_ship *ship, const char *statement, json_t
 
 static void read_texts(void)
 {
-    enum { BACKUP_ERRORS = 1, SITE, TIME };
+    enum { BACKUP_ERRORS = 1, SITE, TIME, RCLONE_ERRORS };
     json_auto_t *manifest = json_object();
     struct hf_error error;
     int64_t time_ms = 0;
@@ -255,6 +255,8 @@ static void read_texts(void)
     struct hf_site site = hf_site_parse(instance.parts[SITE].text);
     struct hf_site again = hf_site_parse(hf_site_format(&site).text);
     HF_ASSERT(site.term == again.term && site.id == again.id && site.role == again.role);
+    hf_error_set(&error, "rclone failed");
+    (void)hf_rclone_explain(instance.parts[RCLONE_ERRORS].text, &error);
     (void)hf_time_parse(instance.parts[TIME].text, INT64_C(1800000000000), HF_TIME_LOOSE, &time_ms,
                         &error);
 }

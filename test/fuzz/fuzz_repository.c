@@ -54,9 +54,11 @@ static void list(struct hf_ship *cluster)
     json_auto_t *marks = json_object();
     json_auto_t *described = hf_range_list(cluster, "db");
     const json_t *ranges = json_object_get(described, "ranges");
-    for (size_t n = 0; n < json_array_size(ranges); n++)
-        HF_ASSERT(hf_json_uint(json_array_get(ranges, n), "from_ms") <=
-                  hf_json_uint(json_array_get(ranges, n), "to_ms"));
+    for (size_t n = 0; n < json_array_size(ranges); n++) {
+        const json_t *range = json_array_get(ranges, n);
+        /* A manifest with a time before 1970 has no meaningful range. */
+        HF_ASSERT(hf_json_count(range, "from_ms") <= hf_json_uint(range, "to_ms"));
+    }
     if (hf_job_list(cluster, marks) < 0)
         HF_ASSERT(cluster->error.text[0]);
 }

@@ -16,7 +16,7 @@
 
 #define CRC32C 0x82f63b78U
 
-enum { RECORDS, DAMAGE, OWN_HISTORY, OTHER_HISTORY, CONTROL, CONTROL_TEXT };
+enum { RECORDS, DAMAGE, OWN_HISTORY, OTHER_HISTORY, CONTROL, CONTROL_TEXT, ARGUMENTS, ALTERED };
 enum { PAGE = 1024, SEGMENT = 4 * PAGE, SEGMENTS = 4, ORIGIN = SEGMENT, TIMELINE = 3 };
 enum { HEAD = 24, LONG_HEAD = 40, INFO_AT = 16, KIND_AT = 17, SUM_AT = 20, SWITCH = 0x40 };
 enum { RECORD_MAX = 2 * SEGMENT, RESIZE = 0x8000 };
@@ -232,6 +232,16 @@ static void read_histories(void)
     HF_ASSERT(!hf_postgresql_histories_conflict(own, untagged.length ? untagged.data : ""));
 }
 
+/* What a server leaves behind if it ran outside Holdfast. */
+static void read_traces(void)
+{
+    fuzz_put("data/postmaster.opts", instance.parts[ARGUMENTS]);
+    fuzz_put("data/postgresql.auto.conf", instance.parts[ALTERED]);
+    HF_ASSERT(remove(fuzz_path("data/" HF_STANDBY_SIGNAL).text) == 0);
+    instance.request->copy.replicated = true;
+    (void)hf_postgresql_unmanaged_cause(instance.request);
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     static struct image image;
@@ -252,6 +262,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     locate(&image, !instance.parts[DAMAGE].size);
     read_control();
     read_histories();
+    read_traces();
     fuzz_end(&instance);
     return 0;
 }
