@@ -1,4 +1,5 @@
-/* The end of the WAL in a recycled segment, whose last page still has old records. */
+/* The end of the WAL in a recycled segment, whose last page still has old records, and the list of
+ * segments that a restore needs. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -9,6 +10,7 @@
 
 #include <cmocka.h>
 
+#include "driver/engines/postgresql/shipper.h"
 #include "driver/engines/postgresql/wal.h"
 
 #define SEGMENT UINT64_C(0x1000000)
@@ -74,11 +76,27 @@ static void old_records_are_not_read(void **state)
         assert_int_equal(end_from(offset, OLD + 64), START + 88);
 }
 
+static void a_list_beyond_the_limit_cannot_be_complete(void **state)
+{
+    (void)state;
+    json_auto_t *cut = json_pack("{s:i, s:I, s:s}", "line", 1, "file_bytes", (json_int_t)SEGMENT,
+                                 "file", "000000010000000000000009");
+    json_auto_t *fitting = json_array(), *longer = json_array();
+    hf_archive_chain_max = 4;
+    hf_postgresql_needs(cut, "000000010000000000000006", fitting);
+    assert_int_equal(json_array_size(fitting), 4);
+    assert_string_equal(json_string_value(json_array_get(fitting, 3)), hf_json_text(cut, "file"));
+    hf_postgresql_needs(cut, "000000010000000000000001", longer);
+    assert_int_equal(json_array_size(longer), 5);
+    assert_false(hf_postgresql_is_segment(json_string_value(json_array_get(longer, 4))));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(linked_records_are_read),
         cmocka_unit_test(old_records_are_not_read),
+        cmocka_unit_test(a_list_beyond_the_limit_cannot_be_complete),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
