@@ -30,9 +30,9 @@ units:
   worker: {needs: msgbox, rule: recycle}
   inbox: {needs: msgbox, rule: pause, after: worker}
 """
-# Ends without its database, and is given up at once.
+# Ends without its database, and is given up at once. The reload in `setup` allows it one more start.
 WORKER = (f"ExecStart={database.BIN}/psql -X -h {ADDRESS} -U postgres -c 'SELECT pg_sleep(3000)'\nRestart=always\n"
-          "StandardError=null\n[Unit]\nStartLimitIntervalSec=1h\nStartLimitBurst=1")
+          "Environment=PGCONNECT_TIMEOUT=2\nStandardError=null\n[Unit]\nStartLimitIntervalSec=1h\nStartLimitBurst=1")
 
 
 def _wait_status(host, key, **fields):
