@@ -1,9 +1,11 @@
-/* What the host guard reads: the bytes as guard.yaml, as a node's status, and as systemd's answer.
+/* What the host guard reads: the bytes as guard.yaml, as a node's status, as an API token, and as
+ * systemd's answer.
  */
 #include <stdlib.h>
 #include <string.h>
 
 #include "base/assert.h"
+#include "guard/certificate.h"
 #include "guard/facts.h"
 #include "guard/trust.h"
 #include "target.h"
@@ -35,6 +37,10 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
                   settings.rules[0].need_count > 0);
     hf_guard_settings_release(&settings);
     as_status(text, size);
+    struct hf_strbuf HF_STRBUF_CLEANUP pins;
+    hf_strbuf_init(&pins);
+    hf_guard_token_pins(text, &pins);
+    HF_ASSERT(pins.length <= size);
     (void)hf_guard_facts_parse(text, 2, shown);
     free(text);
     return 0;
