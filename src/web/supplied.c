@@ -21,7 +21,7 @@ struct text {
 
 static struct text copy_path(const char *state)
 {
-    struct text path;
+    struct text path = {""};
     hf_cut(path.text, sizeof(path.text), "%s/" HF_WEB_LAST_GOOD, state);
     return path;
 }
@@ -29,7 +29,7 @@ static struct text copy_path(const char *state)
 /* The first line of the copy. A copy of another file than the configured one is not used. */
 static struct text heading(const struct hf_web_settings *settings)
 {
-    struct text line;
+    struct text line = {""};
     hf_cut(line.text, sizeof(line.text), "Copy of %s\n", settings->certificate);
     return line;
 }

@@ -54,7 +54,9 @@ struct hf_ship_digest hf_ship_hmac(const char *key, const char *line, const void
     bool failed = gnutls_hmac(hmac, line, strlen(line)) < 0 || gnutls_hmac(hmac, "\n", 1) < 0 ||
                   (size && gnutls_hmac(hmac, data, size) < 0);
     gnutls_hmac_deinit(hmac, bytes);
-    return failed ? (struct hf_ship_digest){""} : in_hex(bytes);
+    if (failed)
+        return (struct hf_ship_digest){""};
+    return in_hex(bytes);
 }
 
 struct hf_ship_digest hf_ship_digest_of(const void *data, size_t size)
