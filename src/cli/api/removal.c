@@ -28,12 +28,25 @@ static void add(json_t *list, const char *kind, const char *where, const char *t
     (void)json_array_append(list, secret);
 }
 
-static void add_backup(json_t *list, const struct hf_shipping_spec *backup)
+static bool has_second_site(const struct hf_spec *spec)
 {
+    for (unsigned i = 0; i < HF_INSTANCES_MAX; i++)
+        if (spec->instances[i].name[0] && spec->instances[i].copies.site[0])
+            return true;
+    return false;
+}
+
+static void add_backup(json_t *list, const struct hf_spec *spec)
+{
+    const struct hf_shipping_spec *backup = &spec->cluster.shipping;
     bool uses_role = strncmp(backup->folder, "s3://", strlen("s3://")) == 0;
     add(list, "backup-key", backup->key, "the backup key, which decrypts new backups too",
         "append a key with `age-keygen >> FILE`, and copy the file to every node and to your safe "
         "place. Do this before you renew the cluster key");
+    if (has_second_site(spec))
+        add(list, "site-backup-key", backup->key, "the second site's backup key, if it is the same",
+            "copy the new file to every node there too. That site saves its certificate authority "
+            "with this key, so then run `holdfast key renew` there as well");
     if (backup->credentials[0] || (backup->remote && !uses_role))
         add(list, "backup-credentials",
             backup->credentials[0] ? backup->credentials : "/root/.config/rclone/rclone.conf",
@@ -105,6 +118,9 @@ static void add_instance(json_t *list, const struct hf_instance_spec *instance)
         "change it on the primary and " EVERY_NODE ", including those of a second site");
     add(list, "tls-key", instance->tls.key, "the private key of your own certificate",
         "put a new certificate and key on every node, and revoke the old certificate");
+    add(list, "tls-key-copy", instance->tls.key[0] ? "/var/lib/holdfast/certificate-*.pem" : "",
+        "the last good copies of your certificates, with their private keys",
+        "delete the files, and replace the certificates as above");
     if (engine->is & HF_LOGS_IN)
         add(list, "health-login",
             instance->engine.unit[0] ? instance->engine.unit : engine->credentials,
@@ -141,12 +157,17 @@ json_t *hf_removal_secrets(const struct hf_spec *spec, const char *node)
 {
     json_t *list = json_array();
     if (spec)
-        add_backup(list, &spec->cluster.shipping);
+        add_backup(list, spec);
     add(list, "cluster-key", HF_COROSYNC_KEY_PATH,
         "the cluster key, and with it the certificate authority, all sessions and Holdfast's own "
         "database passwords",
         "run `holdfast key renew`. Then give TLS clients and guards the new ca.crt, and guards a "
         "new API token");
+    /* Each node has its own web.yaml, and the removed node may be down. */
+    add(list, "console-key", "/etc/holdfast/web.yaml",
+        "the console's private key, if that file names one, and its copy in "
+        "/var/lib/holdfast-web/last-good.pem",
+        "revoke the certificate. If other nodes have the same key, give them a new one");
     if (!spec) {
         add(list, "unknown", "cluster.yaml", "the secrets that the configuration names",
             "Holdfast could not read the configuration; see docs/how-to/replace-node.md");

@@ -89,7 +89,8 @@ def _rebuild(world, life, orders, guard):
     warnings = wait_until(lambda: [one for one in world.cluster.status()["warnings"] if "--take-over" in one["text"]],
                           SERVED_S, "status names the next step")
     expect(all(one.get("expected") for one in warnings), f"the wait for the takeover is expected: {warnings}")
-    life.holdfast("backup", "--take-over", "--yes")
+    report, = life.holdfast("backup", "--take-over", "--yes")["instances"]
+    expect(report["trust_inherited"] and not report["warnings"], f"the takeover reports the trust: {report}")
     life.wait_healthy()
     paged = _paged(world)
     print(f"  alerts during the rebuild: {paged or 'none'}", flush=True)
@@ -104,7 +105,8 @@ def _remove(world, orders, bucket):
     foreseen = world.cluster.ask("db1", "node", "remove", "db3", "--dry-run")["secrets"]
     secrets = world.cluster.ask("db1", "node", "remove", "db3", "--yes")["secrets"]
     places = [one["where"] for one in secrets]
-    expect(places == [KEY, CREDENTIALS, "/etc/corosync/authkey", DATA], f"it names the secrets: {secrets}")
+    expect(places == [KEY, CREDENTIALS, "/etc/corosync/authkey", "/etc/holdfast/web.yaml", DATA],
+           f"it names the secrets: {secrets}")
     expect(foreseen == secrets and all(place in preview for place in places), f"so does the dry run: {preview}")
     wait_until(lambda: "db1" in (text := _saved(world)) and "db3" not in text, PROMPT_S, "the removal is saved")
     wait_until(lambda: "db1, db2" in orders.warnings().get(EXPOSED, ""), SERVED_S, "status warns about the backup key")

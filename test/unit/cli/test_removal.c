@@ -56,11 +56,12 @@ static void expect(const char *yaml, const char *node, const char *wanted)
     assert_null(strstr(text.data, "s3same"));
 }
 
-#define CLUSTER_KEY "cluster-key=/etc/corosync/authkey "
+#define CLUSTER_KEY "cluster-key=/etc/corosync/authkey console-key=/etc/holdfast/web.yaml "
 #define BEFORE_DATA                                                                                \
     "backup-key=/etc/age backup-credentials=/etc/s3 " CLUSTER_KEY "fence-device=/etc/ipmi "        \
     "pooler-password=/etc/bouncer dns-key=/etc/tsig alerts=alerts.webhook alerts=alerts.header "   \
     "replication-password=/etc/login tls-key=/etc/own.key "                                        \
+    "tls-key-copy=/var/lib/holdfast/certificate-*.pem "                                            \
     "setting=instances.orders.engine.settings.report_password luks-key=/etc/luks "                 \
     "disk-access=/dev/disk/by-id/wwn-0x1 "
 
@@ -81,9 +82,24 @@ static void names_only_what_is_configured(void **state)
            "backup-credentials=/root/.config/rclone/rclone.conf " CLUSTER_KEY);
 }
 
+static void names_the_backup_key_of_a_second_site(void **state)
+{
+    (void)state;
+    expect(NODES "backup: {folder: /mnt/b, encryption_key: /etc/age}\n"
+                 "instances:\n"
+                 "  orders:\n"
+                 "    engine: {type: postgresql, data: /srv/orders}\n"
+                 "    storage: replicated\n"
+                 "    replicas: {site: 198.51.100.1, credentials: /etc/login}\n",
+           "db3",
+           "backup-key=/etc/age site-backup-key=/etc/age backup-access=/mnt/b " CLUSTER_KEY
+           "replication-password=/etc/login data=/srv/orders ");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {cmocka_unit_test(names_each_secret_once),
-                                       cmocka_unit_test(names_only_what_is_configured)};
+                                       cmocka_unit_test(names_only_what_is_configured),
+                                       cmocka_unit_test(names_the_backup_key_of_a_second_site)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
