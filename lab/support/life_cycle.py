@@ -58,7 +58,7 @@ class LifeCycle:
             asks = command.text.split()[1] in ("restore", "upgrade", "apply")
             done = self.world.in_node(NODE, command.text + " --yes" * asks, timeout=COMMAND_S)
             print(f"  # {command.text}\n{done.err}{done.out}", flush=True)
-            output += done.out
+            output += done.err + done.out
         return output
 
     def rows(self) -> int:
@@ -234,7 +234,8 @@ class LifeCycle:
         expect(listed["from_ms"] < listed["to_ms"] and listed["verified_ok"], f"no cluster is needed: {listed}")
         getattr(self.world, "form_cluster", self.cluster.init)()
         output = self.follow("restore.md", "Rebuild a lost cluster")
-        expect("ca.crt" in output and "holdfast-guard setup" in output, "without encryption, steps remain")
+        expect("ca.crt" in output and output.count("holdfast-guard setup") == 2,
+               "without encryption, the restore and the takeover name the remaining steps")
         self.wait_healthy()
         expect(self.rows() >= archived, "every archived row is restored")
         with self.writing() as writers:

@@ -92,8 +92,10 @@ int hf_job_take_over(struct hf_ship *ship, json_t *ret)
     if (r < 0 || hf_json_bool(request, "dry_run") ||
         (json_object_get(ret, "newer_ms") && !hf_json_bool(request, "confirmed")))
         return r;
-    /* After a manual restore, this is the last chance: this cluster then saves its authority. */
-    if (foreign && hf_owner_restored_ms(ship) && (r = hf_saved_authority_inherit(ship, ret)) < 0)
+    /* After a manual restore, this is the last chance: this cluster then saves its authority.
+     * A former owner that takes its directory back must not accept a test cluster's tokens. */
+    if (foreign && (hf_owner_restored_ms(ship) || !has_written(ship)) &&
+        (r = hf_saved_authority_inherit(ship, ret)) < 0)
         return r;
     /* Otherwise an instance that this cluster no longer has could hold on to cluster.yaml. */
     (void)hf_repo_unlink(

@@ -60,12 +60,12 @@ static int check(struct hf_backup_cluster *cluster, const json_t *order, const c
 
 /* newer: the result of hf_take_over_check, or NULL without --take-over. */
 static int back_up(struct hf_backup_cluster *cluster, const json_t *order, const char *name,
-                   const json_t *newer, struct hf_strbuf *out)
+                   const json_t *newer, json_t *ret, struct hf_strbuf *out)
 {
     bool dry_run = cluster->options->dry_run;
     int code = check(cluster, order, name, newer != NULL);
     if (code == HF_EXIT_OK && newer && !dry_run)
-        code = hf_take_over(cluster, name, json_object_get(newer, name) != NULL);
+        code = hf_take_over(cluster, name, json_object_get(newer, name) != NULL, ret);
     if (code != HF_EXIT_OK)
         return code;
     if (newer && dry_run)
@@ -187,12 +187,14 @@ int verb_backup(int argc, char **argv)
         return code;
     for (size_t n = 0; n < json_array_size(names); n++) { /* one failure must not stop the others */
         const char *name = json_string_value(json_array_get(names, n));
-        int own = options.list ? HF_EXIT_OK : back_up(&cluster, order, name, newer, &out);
+        json_auto_t *trust = json_object();
+        int own = options.list ? HF_EXIT_OK : back_up(&cluster, order, name, newer, trust, &out);
         hf_repo_refresh();
         if (own == HF_EXIT_OK)
             own = list(argv[0], order, name, json_object_get(report, "instances"), &out);
-        (void)json_object_set(hf_json_named(json_object_get(report, "instances"), name), "newer_ms",
-                              json_object_get(newer, name));
+        json_t *instance = hf_json_named(json_object_get(report, "instances"), name);
+        (void)json_object_set(instance, "newer_ms", json_object_get(newer, name));
+        (void)json_object_update_missing(instance, trust);
         code = code == HF_EXIT_OK ? own : code;
     }
     return code == HF_EXIT_OK ? hf_backup_print(&options, !options.list, report, &out) : code;

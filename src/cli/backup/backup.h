@@ -74,7 +74,12 @@ int hf_latest_prepare(struct hf_backup_cluster *cluster, const json_t *order, co
  */
 int hf_take_over_check(struct hf_backup_cluster *cluster, const json_t *names, json_t *newer,
                        struct hf_strbuf *out);
-int hf_take_over(struct hf_backup_cluster *cluster, const char *name, bool confirmed);
+/* Sets "warnings" and "trust_inherited" in `ret`, for the instance's report. */
+int hf_take_over(struct hf_backup_cluster *cluster, const char *name, bool confirmed, json_t *ret);
+
+/* The same fields from the output of a job that inherits the certificate authority. */
+#define HF_TRUST_INHERITED "clients and guards keep their CA certificate and API token"
+void hf_take_over_report_trust(const json_t *found, json_t *report);
 
 /* ---- replace.c ---- */
 

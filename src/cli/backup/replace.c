@@ -6,7 +6,6 @@
  */
 #include <stdlib.h>
 
-#include "base/ca.h"
 #include "base/child.h"
 #include "cli/backup/backup.h"
 #include "cli/control_client.h"
@@ -189,16 +188,7 @@ static void inherit_trust(struct hf_backup_cluster *cluster, const json_t *plans
                                             .quiet = true};
         (void)hf_backup_run(cluster, &step, found);
     }
-    if (json_object_get(found, "untrusted"))
-        warn(plan, "trust-pending",
-             json_sprintf(
-                 "this cluster has a new certificate authority, because %s. Copy " HF_CA_FILE
-                 " from a node to each client that verifies TLS, and to any second site. "
-                 "On each host with a guard, pipe the output of `holdfast web token --role "
-                 "view` into `holdfast-guard setup --trust-nodes`",
-                 hf_json_text(found, "untrusted")));
-    else if (hf_json_bool(found, "rebuilt"))
-        (void)json_object_set(plan, "trust_inherited", json_true());
+    hf_take_over_report_trust(found, plan);
 }
 
 /* Someone may have stopped the instance before repeating the command. */
@@ -302,7 +292,7 @@ static void show(const json_t *plans, bool done, struct hf_strbuf *out)
         for (size_t n = 0; n < json_array_size(elsewhere); n++)
             hf_strbuf_addf(out, "  previous data: %s\n", text_at(elsewhere, n));
         if (hf_json_bool(plan, "trust_inherited"))
-            hf_strbuf_add(out, "  clients and guards keep their CA certificate and API token\n");
+            hf_strbuf_add(out, "  " HF_TRUST_INHERITED "\n");
         if (!done) {
             show_plan(plan, out);
             hf_backup_show_loss(plan, out);

@@ -1,4 +1,7 @@
 /* take_over.c - holdfast backup --take-over: checks all instances and asks, before it takes any. */
+#include <stdio.h>
+
+#include "base/ca.h"
 #include "cli/backup/backup.h"
 #include "cli/output/time_text.h"
 
@@ -43,10 +46,36 @@ int hf_take_over_check(struct hf_backup_cluster *cluster, const json_t *names, j
     return code == HF_EXIT_OK && text.length ? hf_backup_confirm(cluster, text.data) : code;
 }
 
-int hf_take_over(struct hf_backup_cluster *cluster, const char *name, bool confirmed)
+void hf_take_over_report_trust(const json_t *found, json_t *report)
+{
+    if (json_object_get(found, "untrusted"))
+        (void)json_array_append_new(
+            json_object_get(report, "warnings"),
+            json_pack(
+                "{s:s, s:o}", "code", "trust-pending", "text",
+                json_sprintf(
+                    "this cluster has a new certificate authority, because %s. Copy " HF_CA_FILE
+                    " from a node to each client that verifies TLS, and to any second site. "
+                    "On each host with a guard, pipe the output of `holdfast web token --role "
+                    "view` into `holdfast-guard setup --trust-nodes`",
+                    hf_json_text(found, "untrusted"))));
+    else if (hf_json_bool(found, "rebuilt"))
+        (void)json_object_set(report, "trust_inherited", json_true());
+}
+
+int hf_take_over(struct hf_backup_cluster *cluster, const char *name, bool confirmed, json_t *ret)
 {
     json_auto_t *found = json_object();
     int code = run_job(cluster, name, confirmed ? "confirmed" : NULL, found);
+    (void)json_object_set_new(ret, "warnings", json_array());
+    if (code == HF_EXIT_OK)
+        hf_take_over_report_trust(found, ret);
+    /* Now, because a later failure suppresses the report, and a second attempt would not warn. */
+    const json_t *warning = json_array_get(json_object_get(ret, "warnings"), 0);
+    if (warning)
+        (void)fprintf(stderr, "%s: warning: %s\n", name, hf_json_text(warning, "text"));
+    if (hf_json_bool(ret, "trust_inherited"))
+        hf_backup_say(cluster, name, HF_TRUST_INHERITED);
     if (code != HF_EXIT_OK || confirmed || !json_object_get(found, "newer_ms"))
         return code;
     return hf_backup_fail(
