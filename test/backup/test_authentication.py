@@ -385,6 +385,9 @@ class DirectoryPostgres(Postgresql, Case):
             self.assertEqual(done.stderr, "")
             return [line.split()[-1] for line in done.stdout.splitlines()]
         self.assertEqual(complaints(), [])
+        tags = work / "cluster.yaml.age.json"       # as after an interrupted save
+        tags.write_text(json.dumps({"mac": "0" * 32, "previous": [json.loads(tags.read_text())["mac"]]}))
+        self.assertEqual(complaints(), [])
         flip(work / "base/base.tar.zst.age")
         forged = encrypt_again(work / "stored" / log.name)
         flip(work / "stored" / log.name)

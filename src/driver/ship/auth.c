@@ -104,15 +104,46 @@ int hf_auth_write(const json_t *document, const char *directory, const char *nam
     return result ? hf_repo_write(result, directory, name, replace, error) : -ENOKEY;
 }
 
-int hf_auth_write_tag(const char *path, const void *data, size_t size, struct hf_error *error)
+/* A missing tag file is the same as an optional tag, and a damaged one accepts nothing. */
+static json_t *fetch_tags(const char *path, struct hf_error *error)
+{
+    json_t *stored = hf_repo_fetch(NULL, hf_ship_path("%s.json", path).text);
+    if (stored || errno == ENOENT || errno == EBADMSG)
+        return stored ? stored : json_pack("{s:b}", "optional", errno == ENOENT);
+    hf_error_set(error, "cannot read %s.json: %s", path, hf_repo_strerror(errno));
+    return NULL;
+}
+
+/* After several interrupted writes, the file can have any of their contents. */
+static json_t *tags_in(const json_t *stored)
+{
+    json_t *all = json_array();
+    (void)json_array_extend(all, json_object_get(stored, "previous"));
+    if (hf_json_text(stored, MAC)[0] && !hf_json_contains(all, hf_json_text(stored, MAC)))
+        (void)json_array_append(all, json_object_get(stored, MAC));
+    return all;
+}
+
+int hf_auth_write_tag(const char *path, const void *data, size_t size, enum hf_tag_scope scope,
+                      struct hf_error *error)
 {
     const char *name = basename(path);
     if (!hf_access_encrypts())
         return 0;
-    json_auto_t *mac = new_mac(path, data, size, error);
-    return mac ? hf_repo_write(mac, hf_ship_path("%.*s", (int)(name - path - 1), path).text,
-                               hf_ship_path("%s.json", name).text, true, error)
-               : -ENOKEY;
+    json_auto_t *tags = new_mac(path, data, size, error);
+    if (!tags)
+        return -ENOKEY;
+    json_auto_t *stored = scope == HF_TAG_OR_PREVIOUS ? fetch_tags(path, error) : NULL;
+    if (scope == HF_TAG_OR_PREVIOUS && !stored)
+        return -EIO;
+    if (hf_json_is(stored, MAC, hf_json_text(tags, MAC)))
+        return 0;
+    if (stored)
+        (void)json_object_set_new(tags, "previous", tags_in(stored));
+    if (scope == HF_TAG_OR_UNTAGGED || hf_json_bool(stored, "optional"))
+        (void)json_object_set(tags, "optional", json_true());
+    return hf_repo_write(tags, hf_ship_path("%.*s", (int)(name - path - 1), path).text,
+                         hf_ship_path("%s.json", name).text, true, error);
 }
 
 int hf_auth_check_tag(const char *path, const char *name, const void *data, size_t size,
@@ -120,18 +151,20 @@ int hf_auth_check_tag(const char *path, const char *name, const void *data, size
 {
     if (!hf_access_encrypts())
         return 0;
-    json_auto_t *stored = hf_repo_fetch(NULL, hf_ship_path("%s.json", path).text);
-    if (!stored && errno == ENOENT) {
+    json_auto_t *stored = fetch_tags(path, error);
+    if (!stored)
+        return -EIO;
+    json_auto_t *tags = tags_in(stored);
+    struct hf_ship_path written = hf_ship_path("%s/%s", hf_access_folder(), name);
+    for (size_t n = 0; n < json_array_size(tags); n++) {
+        json_auto_t *one = json_pack("{s:O}", MAC, json_array_get(tags, n));
+        if (compare_mac(one, written.text, data, size) == HF_TRUST_FULL)
+            return 0;
+    }
+    if (hf_json_bool(stored, "optional")) {
         hf_error_set(error, "%s is unauthenticated, because it has no tag", path);
         return -ENODATA;
     }
-    if (!stored && errno != EBADMSG) {
-        hf_error_set(error, "cannot read %s.json: %s", path, hf_repo_strerror(errno));
-        return -EIO;
-    }
-    struct hf_ship_path written = hf_ship_path("%s/%s", hf_access_folder(), name);
-    if (compare_mac(stored, written.text, data, size) == HF_TRUST_FULL)
-        return 0;
     hf_error_set(error, "%s " HF_AUTH_REFUSED, path);
     return -EBADMSG;
 }

@@ -44,12 +44,20 @@ enum hf_trust hf_auth_check(json_t *document, const char *path);
 int hf_auth_write(const json_t *document, const char *directory, const char *name, bool replace,
                   struct hf_error *error);
 
+/* Which other contents a tag file accepts. */
+enum hf_tag_scope {
+    HF_TAG_ONLY,
+    HF_TAG_OR_PREVIOUS, /* all that it has accepted so far; precedes the file's replacement */
+    HF_TAG_OR_UNTAGGED, /* any, with -ENODATA, because version 0.3.0 may still replace the file */
+};
+
 /* For any other encrypted file. `data` is its contents before the encryption, and the tag is in
  * PATH.json. Both succeed without an effect if the repository is not encrypted. The check fails
  * with -ENODATA if there is no tag, and -EBADMSG if it is wrong. name: the path from CLUSTER on,
  * such as "prod/cluster.yaml.age"; hf_access_relative gives it if the repository's location is
  * known. */
-int hf_auth_write_tag(const char *path, const void *data, size_t size, struct hf_error *error);
+int hf_auth_write_tag(const char *path, const void *data, size_t size, enum hf_tag_scope scope,
+                      struct hf_error *error);
 int hf_auth_check_tag(const char *path, const char *name, const void *data, size_t size,
                       struct hf_error *error);
 

@@ -56,7 +56,7 @@ static void a_saved_file_is_bound_to_its_name_and_contents(void **state)
     (void)state;
     load(root.text);
     assert_int_equal(hf_auth_check_tag(path.text, name, "a", 1, NULL), -ENODATA);
-    assert_int_equal(hf_auth_write_tag(path.text, "a", 1, NULL), 0);
+    assert_int_equal(hf_auth_write_tag(path.text, "a", 1, HF_TAG_ONLY, NULL), 0);
     load(hf_ship_path("%s/prod", root.text).text); /* as an administrator may name it */
     assert_int_equal(hf_auth_check_tag(path.text, name, "a", 1, NULL), 0);
     assert_int_equal(hf_auth_check_tag(path.text, name, "b", 1, NULL), -EBADMSG);

@@ -72,7 +72,8 @@ void hf_saved_configuration_forget(struct hf_saved_configuration *saved)
     saved->basis = NULL;
 }
 
-static json_t *basis_of(struct hf_host *host, bool serves, const struct hf_backup_key *key)
+static json_t *basis_of(struct hf_host *host, uint16_t instance, bool serves,
+                        const struct hf_backup_key *key)
 {
     const struct hf_state *state = hf_core_state(host->core);
     const char *backup_key = state->spec.cluster.shipping.key;
@@ -80,6 +81,7 @@ static json_t *basis_of(struct hf_host *host, bool serves, const struct hf_backu
                               "no_primary", !serves);
     if (!backup_key[0])
         return basis;
+    hf_order_add_writer(state, instance, basis); /* the tags become mandatory after an upgrade */
     uint64_t files = hf_file_changes(
         HF_ARGV(backup_key, HF_COROSYNC_KEY_PATH, "/etc/corosync/" HF_AUTHORITY_CHAIN));
     (void)json_object_update_new(
@@ -109,7 +111,7 @@ void hf_saved_configuration_tick(struct hf_host *host, struct hf_saved_configura
         hf_task_cancel(&saved->task); /* a slow job could still read a renewed cluster key */
     if (saved->task)
         return;
-    json_auto_t *basis = basis_of(host, serves, key);
+    json_auto_t *basis = basis_of(host, i, serves, key);
     if (json_equal(basis, saved->basis) && (!saved->failed || hf_host_now_ms(host) < saved->due_ms))
         return;
     json_auto_t *input = hf_order_instance(state, i, hf_order_serving(state, i), "");
