@@ -411,9 +411,10 @@ int hf_repo_rename(const char *from, const char *to)
 {
     if (!hf_ship_is_remote(from))
         return hf_durable_file_rename(from, to);
-    return hf_rclone_run(
-        HF_ARGV("moveto", "--no-traverse", hf_rclone_path(from).text, hf_rclone_path(to).text),
-        NULL, NULL);
+    /* Without times and checksums, as on WebDAV, rclone would keep a target of the same size. */
+    return hf_rclone_run(HF_ARGV("moveto", "--no-traverse", "--ignore-times",
+                                 hf_rclone_path(from).text, hf_rclone_path(to).text),
+                         NULL, NULL);
 }
 
 void hf_repo_abort_uploads(const char *directory)
