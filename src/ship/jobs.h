@@ -278,6 +278,12 @@ void hf_authenticity_warn_refused(struct hf_ship *ship);
 int hf_authenticity_explain(struct hf_ship *ship);
 void hf_authenticity_report(struct hf_verifier *v);
 
+/* Warns if the restore uses a file that was written with a former key after a newer key's first
+ * use.
+ */
+void hf_authenticity_warn_former_key(struct hf_ship *ship, const json_t *bases, const json_t *base,
+                                     const json_t *cut);
+
 /* With encryption, sets "unauthenticated" to the names of the base backups without a valid tag, and
  * "refused" to the number of ignored files. */
 void hf_authenticity_describe(const struct hf_ship *ship, const json_t *bases, json_t *ret);

@@ -72,8 +72,8 @@ static void free_tasks(json_t **tasks)
 }
 
 /* older: a log file without a tag, or "". */
-static void collect_warnings(const struct hf_ship *ship, json_t *task, const json_t *base,
-                             const char *older)
+static void collect_warnings(const struct hf_ship *ship, json_t *task, const json_t *bases,
+                             const json_t *base, const char *older)
 {
     json_t *warnings = json_array();
     struct hf_ship warned = *ship;
@@ -89,6 +89,8 @@ static void collect_warnings(const struct hf_ship *ship, json_t *task, const jso
         hf_auth_warn(&warned, hf_json_text(base, "path"));
     if (older[0])
         hf_auth_warn(&warned, older);
+    if (base)
+        hf_authenticity_warn_former_key(&warned, bases, base, json_object_get(task, "cut"));
     hf_authenticity_warn_refused(&warned);
     /* Last, because those of a forged cut could otherwise stand in for the ones above. */
     (void)json_array_extend(warnings, json_object_get(json_object_get(task, "cut"), "warnings"));
@@ -109,7 +111,7 @@ static int plan_one(struct hf_ship *ship, json_t *task)
         return hf_ship_fail(
             ship, "the log was archived with `backup: commands`, but backup.fetch is not set");
     if (!hf_store_has_bases(ship)) {
-        collect_warnings(ship, task, NULL, "");
+        collect_warnings(ship, task, NULL, NULL, "");
         return 0;
     }
     struct hf_verifier HF_VERIFIER_CLEANUP verifier;
@@ -142,7 +144,7 @@ static int plan_one(struct hf_ship *ship, json_t *task)
         hf_restore_scan(ship, base, cut) < 0)
         return -EIO;
     hf_ship_set_text(task, "base", hf_json_text(base, "path"));
-    collect_warnings(ship, task, base, verifier.older.text);
+    collect_warnings(ship, task, bases, base, verifier.older.text);
     hf_ship_set_number(task, "log_bytes", verifier.log_bytes);
     hf_ship_set_number(task, "bytes", verifier.log_bytes + hf_json_uint(base, "bytes"));
     return 0;

@@ -121,7 +121,10 @@ json_t *hf_store_mark(struct hf_ship *ship, const char *name)
                        ? read_mark(ship, ship->home, hf_ship_path("%s.json", name).text)
                        : (errno = ENOENT, NULL);
     if (!mark && errno == EKEYREJECTED)
-        (void)hf_ship_fail(ship, "%s/" HF_SHIP_MARKS "/%s.json " HF_AUTH_REFUSED, ship->home, name);
+        (void)hf_ship_fail(ship,
+                           "%s/" HF_SHIP_MARKS "/%s.json " HF_AUTH_REFUSED
+                           ". Restore to a time or to `latest` instead",
+                           ship->home, name);
     else if (!mark && errno != ENOENT)
         (void)hf_ship_fail(ship, "%s/" HF_SHIP_MARKS "/%s.json cannot be read: %s", ship->home,
                            name,
@@ -303,9 +306,9 @@ static json_t *describe_cut(const json_t *cluster, const char *name, const json_
     const json_t *base =
         own ? hf_verify_base_for(&verifier, json_object_get(known, "bases"), cut) : NULL;
     enum hf_log_state log = hf_verify_log(&verifier, base, cut);
-    const char *damaged = log == HF_LOG_DAMAGED
-                              ? verifier.file.text
-                              : json_string_value(json_object_get(base, "damaged"));
+    struct hf_ship_path file = verifier.file;
+    const char *damaged =
+        log == HF_LOG_DAMAGED ? file.text : json_string_value(json_object_get(base, "damaged"));
     bool missing =
         damaged && hf_repo_stat(ship.user, damaged, &(struct stat){0}) < 0 && errno == ENOENT;
     json_t *shipped =
@@ -316,18 +319,20 @@ static json_t *describe_cut(const json_t *cluster, const char *name, const json_
     if (shipper && (base || !own))
         shipper->by_hand(&ship, cut, base, lines);
     bool authenticated = hf_json_int(base, "trust") == HF_TRUST_FULL && !verifier.older.text[0];
-    return json_pack(
-        "{s:s, s:o, s:o, s:o, s:I, s:o, s:s?, s:o, s:o, s:s?, s:b, s:O, s:o*}", "name", name,
-        "type", hf_ship_string(hf_json_text(cut, "type")), "at",
-        hf_ship_string(hf_json_text(cut, "at")), "file", hf_ship_string(hf_json_text(cut, "file")),
-        "frozen_ms", (json_int_t)hf_json_int(cut, "frozen_ms"), "shipped", shipped, "base",
-        !own   ? "backup.unpack"
-        : base ? hf_json_text(base, "path")
-               : NULL,
-        "prepared", last_cells(json_object_get(cut, "prepared")), "by_hand", lines, "damaged",
-        damaged, "missing", missing, "restorable",
-        damaged || (own && !base) ? json_false() : shipped, "authenticated",
-        hf_access_encrypts() && !ship.by_commands ? json_boolean(authenticated) : NULL);
+    bool lacks_key = base && hf_access_encrypts() && hf_verify_keys(&verifier, base, cut) < 0;
+    return json_pack("{s:s, s:o, s:o, s:o, s:I, s:o, s:s?, s:o, s:o, s:s?, s:b, s:O, s:o*, s:o*}",
+                     "name", name, "type", hf_ship_string(hf_json_text(cut, "type")), "at",
+                     hf_ship_string(hf_json_text(cut, "at")), "file",
+                     hf_ship_string(hf_json_text(cut, "file")), "frozen_ms",
+                     (json_int_t)hf_json_int(cut, "frozen_ms"), "shipped", shipped, "base",
+                     !own   ? "backup.unpack"
+                     : base ? hf_json_text(base, "path")
+                            : NULL,
+                     "prepared", last_cells(json_object_get(cut, "prepared")), "by_hand", lines,
+                     "damaged", damaged, "missing", missing, "restorable",
+                     damaged || (own && !base) ? json_false() : shipped, "authenticated",
+                     hf_access_encrypts() && !ship.by_commands ? json_boolean(authenticated) : NULL,
+                     "key_missing", lacks_key ? json_true() : NULL);
 }
 
 bool hf_store_restorable(const json_t *cluster, const char *name, const json_t *cut, json_t *known)
@@ -345,6 +350,11 @@ static json_t *describe(const json_t *cluster, json_t *mark, json_t *known)
         json_t *one = describe_cut(cluster, name, cut, known);
         if (json_object_get(mark, "trust") && hf_json_int(mark, "trust") != HF_TRUST_FULL)
             (void)json_object_set(one, "authenticated", json_false());
+        if (hf_json_int(mark, "trust") == HF_TRUST_NO_KEY)
+            (void)json_object_set(one, "key_missing", json_true());
+        /* Not in describe_cut, because retention must keep what another node can restore. */
+        if (hf_json_bool(one, "key_missing"))
+            (void)json_object_set(one, "restorable", json_false());
         (void)json_array_append_new(list, one);
     }
     (void)json_object_del(json, "mac");

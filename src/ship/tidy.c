@@ -282,7 +282,8 @@ static bool needs_protection(const struct hf_ship *ship, const json_t *base)
     return hf_access_key_id().text[0] &&
            (!key[0] || hf_access_check_key(key, NULL) < 0 ||
             (hf_auth_seals(ship) &&
-             (hf_json_int(base, "trust") != HF_TRUST_FULL || !hf_json_bool(base, HF_AUTH_SEALED))));
+             (hf_json_int(base, "trust") != HF_TRUST_FULL || !hf_json_bool(base, HF_AUTH_SEALED) ||
+              hf_auth_is_open(ship))));
 }
 
 /* Returns when the next base backup is due, from now. */
@@ -418,7 +419,6 @@ static int connect_as_writer(struct hf_ship *ship, const struct hf_shipper *ship
     ship->reconnects = true; /* the session is idle during a backup or a verification */
     if (shipper->put)
         hf_archiver_publish(ship);
-    hf_auth_note_writers(ship);
     hf_repo_save_listing(ship->home);
     return make_writable(ship, "log") < 0 || make_writable(ship, "base") < 0 ||
                    hf_owner_renew(ship) < 0
@@ -440,6 +440,8 @@ static int tidy(struct hf_ship *ship, struct hf_delegate *delegate, json_t *ret,
     if (!cuts)
         fault = ship->error;
     json_decref(hf_repo_names(ship->user, ship->home)); /* lists it, after the restore points */
+    if (hf_store_has_bases(ship) && hf_auth_unseal(ship) < 0)
+        fault = ship->error;
     if (hf_store_has_bases(ship) &&
         ((r = connect_as_writer(ship, shipper)) < 0 ||
          (r = maintain(ship, delegate, cuts, since_ms, ret, next_ms, &fault)) < 0))

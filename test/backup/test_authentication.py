@@ -20,9 +20,13 @@ from support.standalone import MariaDB, Postgres, isolate, wait_until  # noqa: E
 from test_transfers import Bucket  # noqa: E402
 
 MARKS = STORE / "demo/holdfast.marks"
-RECORD = HOME / "unauthenticated.json"
 OLDER, IGNORED = "backup-unauthenticated", "files-refused"
 REFUSED = "was not written by this cluster"
+
+
+def record():
+    """The record of the files without a tag that belongs to the last key."""
+    return HOME / f"unauthenticated.{re.findall('age1(.{8})', KEY.read_text())[-1]}.json"
 
 
 def edit(path, **fields):
@@ -102,6 +106,21 @@ class Common:
         """Whether each restore point is shown as authenticated."""
         done = self.db.cli("marks", "--json")
         return {mark["name"]: mark["instances"][0]["authenticated"] for mark in json.loads(done.stdout)["marks"]}
+
+    def add_key(self):
+        """Returns the contents of the key file before and after a rotation."""
+        before = KEY.read_text()
+        KEY.write_text(before + new_key())
+        self.job("look")
+        return before, KEY.read_text()
+
+    def follow_hint(self, target):
+        """The outcome of the command that a refused restore suggests."""
+        done = self.db.restore(target)
+        self.assertEqual(done.returncode, 1, done)
+        hint = re.search(r"`holdfast restore a --to latest --base (\S+) --into DIRECTORY`", done.stdout + done.stderr)
+        self.assertTrue(hint, done)
+        return self.outcome("latest", "a", "--base", hint[1])
 
     def older_repository(self):
         """A base backup, a row and a restore point as version 0.3.0 writes them."""
@@ -196,7 +215,7 @@ class Common:
             file.write(key := new_key())
         self.job("look")
         self.back_up()
-        self.assertEqual(json.loads(RECORD.read_text())["mac"][:8], re.search("age1(.{8})", key)[1])
+        self.assertEqual(json.loads(record().read_text())["mac"][:8], re.search("age1(.{8})", key)[1])
         self.assertEqual(self.planned(target), (old.name, [OLDER]))
 
     def test_files_that_only_look_older_are_refused(self):
@@ -209,13 +228,13 @@ class Common:
         for _ in range(2):      # A further base backup does not add them to the record.
             self.assertEqual((self.marks(), self.listed()), ({"old": False}, ([old.name], 1)))
             new = self.back_up()
-        edit(RECORD, files={})
+        edit(record(), files={})
         self.refused("old", REFUSED)
-        RECORD.unlink()
+        record().unlink()
         self.refused("old", REFUSED)
         self.assertEqual(self.planned()[0], new.name)
         self.back_up()
-        self.assertEqual((self.marks(), self.listed()[0], json.loads(RECORD.read_text())["files"]), ({}, [], {}))
+        self.assertEqual((self.marks(), self.listed()[0], json.loads(record().read_text())["files"]), ({}, [], {}))
 
     def test_repository_without_any_tag_is_not_restored_silently(self):
         base = self.back_up()
@@ -223,7 +242,7 @@ class Common:
         for path in [*HOME.glob("log/*.age"), base / "holdfast.json"]:
             strip(path)
         self.refused("latest", REFUSED)
-        RECORD.unlink()
+        record().unlink()
         self.assertEqual(self.outcome(), (1, [OLDER]))
 
     def test_forged_documents_do_not_expire_genuine_backups(self):
@@ -264,16 +283,113 @@ class Common:
         del self.db.shipping["encryption_key"]
         self.job("look")
         plain = self.back_up()
+        opened = record().read_text()
         self.commit()
         target = self.now()
         self.commit()
         self.db.shipping["encryption_key"] = str(KEY)
+        shutil.rmtree("/run/holdfast/.repository")      # as after a failover
         self.job("look")
+        self.assertEqual(self.outcome(), (2, [OLDER]))
         result = self.job("tidy")
         self.assertEqual((result["bases"], result["damaged"]), (3, []))
         self.job("flush")
         self.assertEqual(self.planned(target), (plain.name, [OLDER]))
         self.assertEqual(self.outcome(), (2, []))
+
+        # Neither the earlier record nor a forged one removes the seal again.
+        self.copy_base(plain, "20990101-000000Z", number=9)
+        record().write_text(opened)
+        self.assertEqual(self.planned()[1], [IGNORED])
+        edit(record(), time_ms=2**50)
+        self.assertEqual(self.planned()[1], [IGNORED])
+
+    def test_log_from_a_time_without_encryption_is_recorded(self):
+        first = self.back_up()
+        del self.db.shipping["encryption_key"]
+        self.job("tidy")
+        self.commit()
+        self.db.shipping["encryption_key"] = str(KEY)
+        self.job("look")
+        self.assertEqual(self.outcome(), (1, [OLDER]))
+        result = self.job("tidy")
+        self.assertEqual((result["bases"], result["damaged"]), (2, []))
+        self.job("flush")
+        self.copy_base(first, "20990101-000000Z", number=9, mac=None)
+        self.assertEqual(self.planned()[1], [IGNORED])
+        self.assertEqual(self.job("tidy")["bases"], 2)
+
+    def test_older_backups_survive_nodes_with_other_keys(self):
+        old = self.older_repository()
+        self.db.extra["authenticated"] = True
+        self.back_up()
+        first, both = self.add_key()
+        self.back_up()
+        third = new_key()
+        for keys in (first, both.removeprefix(first), first + third):
+            KEY.write_text(keys)
+            self.back_up()
+            KEY.write_text(both + third)
+            self.assertEqual(self.planned("old"), (old.name, [OLDER]))
+
+    def test_forged_record_does_not_prevent_the_seal(self):
+        old = self.older_repository()
+        for path in (record(), HOME / "unauthenticated.unknown0.json"):
+            path.write_text(json.dumps({"mac": f"unknown0:{'0' * 32}", "time_ms": 2**50, "open": True}))
+        self.db.extra["authenticated"] = True
+        new = self.back_up()
+        self.assertEqual(self.planned("old"), (old.name, [OLDER]))
+        self.copy_base(old, "20990101-000000Z", number=9)
+        self.assertEqual(self.planned(), (new.name, [IGNORED]))
+
+    def test_named_backup_is_restored_without_its_record(self):
+        self.older_repository()
+        target = self.now()
+        self.commit()
+        self.db.extra["authenticated"] = True
+        new = self.back_up()
+        record().unlink()
+        self.assertEqual(self.follow_hint(target), (2, [OLDER]))
+        strip(self.commit())        # Naming an authenticated backup admits nothing.
+        self.assertEqual(self.outcome("latest", "a", "--base", new.name), (2, [IGNORED]))
+
+    def test_named_backup_is_restored_from_another_directory(self):
+        base = self.back_up()
+        self.commit()
+        for path in [*HOME.glob("log/*.age"), *HOME.glob("config/*")]:
+            path.rename(tagged(path, scope="other/a"))
+        for path in (base / "holdfast.json", record()):
+            edit(path, mac=json.loads(path.read_text())["mac"][:9] + "0" * 32)
+        self.assertEqual(self.follow_hint("latest"), (1, [OLDER]))
+
+    def test_restore_point_that_needs_an_unknown_key_is_not_restorable(self):
+        def restorable():
+            return json.loads(self.db.cli("marks", "--json").stdout)["marks"][0]["instances"][0]["restorable"]
+        base = self.back_up()
+        for path in (self.mark("new", base), base / "holdfast.json"):
+            genuine = path.read_text()
+            self.assertTrue(restorable())
+            edit(path, mac=f"unknown0:{'0' * 32}")
+            self.refused("new", "age1unknown0")
+            self.assertFalse(restorable())
+            self.assertIn("backup key missing", self.db.cli("marks").stdout)
+            path.write_text(genuine)
+
+    def test_later_use_of_a_former_key_has_a_warning(self):
+        self.back_up()
+        first, both = self.add_key()
+        self.commit()
+        self.assertEqual(self.planned()[1], [])
+        self.back_up()
+        self.assertEqual(self.planned()[1], [])
+        for write in (self.commit, self.back_up):
+            KEY.write_text(first)
+            self.job("look")
+            write()
+            KEY.write_text(both)
+            self.assertEqual(self.planned()[1], [OLDER])
+        self.back_up()
+        self.assertEqual(self.planned()[1], [])
 
 
 class Postgresql(Common):
@@ -409,7 +525,7 @@ class BucketPostgres(Postgresql, Bucket):
         del self.store.requests[:]
         name = self.commit().name
         self.job("look")
-        self.assertEqual([url for _, url in self.store.requests if RECORD.name in url], [])
+        self.assertEqual([url for _, url in self.store.requests if "unauthenticated" in url], [])
         self.assertEqual([method for method, url in self.store.requests if name in url], ["PUT"])
 
 

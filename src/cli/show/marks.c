@@ -133,6 +133,8 @@ static const char *lack_of(const json_t *instance)
     const json_t *shipped = json_object_get(instance, "shipped");
     if (hf_json_text(instance, "damaged")[0])
         return hf_json_bool(instance, "missing") ? "backup files missing" : "backup damaged";
+    if (hf_json_bool(instance, "key_missing"))
+        return "backup key missing";
     return json_is_false(shipped)               ? "log not archived"
            : !hf_json_text(instance, "base")[0] ? "no base backup"
            : json_is_true(shipped)              ? NULL

@@ -74,14 +74,10 @@ static bool is_stray(const char *file)
 
 int hf_archive_trust(const struct hf_ship *ship, const char *path)
 {
-    int trust = (int)hf_archive_check_tag(path);
+    enum hf_trust trust = hf_archive_check_tag(path);
     if (trust == HF_TRUST_OLDER && is_stray(basename(path)))
         return HF_TRUST_REFUSED;
-    if (trust == HF_TRUST_OLDER)
-        trust = hf_auth_admit(ship->user, ship->home, path, NULL);
-    if (trust == HF_TRUST_REFUSED)
-        hf_auth_refuse(path);
-    return trust;
+    return hf_auth_decide(ship, trust, path, NULL);
 }
 
 struct hf_ship_path hf_archive_name_of(const char *file)

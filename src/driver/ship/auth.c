@@ -10,7 +10,6 @@
 #include "driver/ship/repository.h"
 
 #define MAC "mac" /* KEY:TAG */
-#define WARNING "backup-unauthenticated"
 
 static json_t *refused;
 
@@ -150,11 +149,11 @@ void hf_auth_refuse(const char *path)
 void hf_auth_warn(struct hf_ship *ship, const char *path)
 {
     for (size_t n = 0; n < json_array_size(ship->warnings); n++)
-        if (hf_json_is(json_array_get(ship->warnings, n), "code", WARNING))
+        if (hf_json_is(json_array_get(ship->warnings, n), "code", HF_AUTH_WARNING))
             return;
-    hf_ship_warn(ship, WARNING,
-                 "%s is unauthenticated, like all files from version 0.3.0 or from before the "
-                 "encryption. Anyone with write access to the repository could have written it. "
-                 "Check the restored data.",
+    hf_ship_warn(ship, HF_AUTH_WARNING,
+                 "%s is unauthenticated, for example because it is from version 0.3.0 or from a "
+                 "time without encryption. Anyone with write access to the repository could have "
+                 "written it. Check the restored data.",
                  path);
 }

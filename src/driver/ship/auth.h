@@ -10,8 +10,9 @@
 #include "driver/ship/ship.h"
 
 #define HF_AUTH_TAG_LENGTH 32
-#define HF_AUTH_OLDER_FILE "unauthenticated.json" /* in an instance's directory */
-#define HF_AUTH_SEALED "sealed" /* in a manifest: files without a tag must be in that file */
+#define HF_AUTH_RECORD "unauthenticated." /* + KEY.json, in an instance's directory */
+#define HF_AUTH_SEALED "sealed" /* in a manifest: files without a tag must be in a record */
+#define HF_AUTH_WARNING "backup-unauthenticated"
 #define HF_AUTH_REFUSED "was not written by this cluster, or was changed or renamed"
 
 enum hf_trust {
@@ -58,16 +59,22 @@ int hf_auth_check_tag(const char *path, const char *name, const void *data, size
 void hf_auth_refuse(const char *path);
 json_t *hf_auth_refused(void);
 
-/* Adds the warning `backup-unauthenticated` to a restore, at most once. */
+/* Adds HF_AUTH_WARNING to a restore, at most once. */
 void hf_auth_warn(struct hf_ship *ship, const char *path);
 
-/* ---- auth_older.c; the first two return an hf_trust or a negative errno ---- */
+/* ---- auth_older.c; the first three return an hf_trust or a negative errno ---- */
 
 /* Judges a file without a tag by the record of the instance in `home`. document: its contents if it
  * is a document, otherwise NULL. user: who reads a directory; NULL = the caller. */
 int hf_auth_admit(const char *user, const char *home, const char *path, const json_t *document);
 
-/* hf_auth_check and hf_auth_admit for a document of this instance. */
+/* The final trust in a file of this instance, from that in its tag. If the order's "from_base"
+ * names a refused base backup, the administrator vouches for the directory and no file is refused.
+ */
+int hf_auth_decide(const struct hf_ship *ship, enum hf_trust tag, const char *path,
+                   const json_t *document);
+
+/* hf_auth_check and hf_auth_decide for a document. */
 int hf_auth_judge(const struct hf_ship *ship, json_t *document, const char *path);
 
 /* A document in the instance's directory; NULL if it is missing or must not be used. */
@@ -76,9 +83,14 @@ json_t *hf_auth_read(const struct hf_ship *ship, const char *name);
 /* Whether all writers add tags, so that a new base backup gets HF_AUTH_SEALED. */
 bool hf_auth_seals(const struct hf_ship *ship);
 
-/* As the engine's user. The first notes on this node if files may be written without a tag now. The
- * second precedes a sealed manifest, and records the files without a tag if that is due. */
-void hf_auth_note_writers(const struct hf_ship *ship);
+/* Whether hf_auth_unseal has removed the seal. */
+bool hf_auth_is_open(const struct hf_ship *ship);
+
+/* As root. Removes the seal if files may be written without a tag now. */
+int hf_auth_unseal(struct hf_ship *ship);
+
+/* As the engine's user, before a sealed manifest. Records the files without a tag unless the
+ * directory is sealed already. */
 int hf_auth_seal(struct hf_ship *ship);
 
 #endif

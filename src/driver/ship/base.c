@@ -241,6 +241,7 @@ json_t *hf_base_describe(const struct hf_ship *ship, const char *path)
         errno = trust < 0 ? -trust : EBADMSG;
         return NULL;
     }
+    hf_ship_set_text(manifest, "tag_key", key.text);
     if (trust == HF_TRUST_NO_KEY)
         hf_ship_set_text(manifest, "key", key.text);
     /* The next base backup continues this number, which a forged one must not make overflow. */

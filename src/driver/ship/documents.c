@@ -64,7 +64,7 @@ static json_t *synchronize(const char *root)
         drop_changeable(root, copy.text);
         r = hf_listing_run(
             HF_ARGV("sync", "--filter=- /log/**", "--filter=- /config/**",
-                    ("--filter=- /" HF_AUTH_OLDER_FILE), /* large, and seldom needed */
+                    ("--filter=- /" HF_AUTH_RECORD "*"), /* large, and seldom needed */
                     "--filter=+ *.json", "--filter=+ /backlog/*", "--filter=- *", "--transfers=16",
                     hf_rclone_directory(root).text, copy.text),
             NULL);

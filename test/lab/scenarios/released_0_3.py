@@ -80,7 +80,8 @@ def _expect_release_restores(shipped, writers, new, old):
 def _expect_authenticated(shipped, bucket):
     def codes(target):
         return [warning["code"] for warning in shipped.restore(target)["instances"][0]["warnings"]]
-    wait_until(lambda: "unauthenticated.json" in bucket.names("orders"), DEADLINE_S, "the directory is sealed")
+    wait_until(lambda: any(name.startswith("unauthenticated.") for name in bucket.names("orders")), DEADLINE_S,
+               "the directory is sealed")
     shipped.cluster.run("db3", "backup", "orders", timeout=DEADLINE_S)
     expect(codes("before") == ["backup-unauthenticated"], "a backup of the release has a warning")
     expect(codes("latest") == [], "a new backup has none")

@@ -1,6 +1,7 @@
 /* The parts of the authentication of backups that test/backup/test_authentication.py cannot reach.
  */
 #include <fcntl.h>
+#include <pwd.h>
 #include <sched.h>
 #include <setjmp.h>
 #include <stdarg.h>
@@ -13,10 +14,13 @@
 #include <cmocka.h>
 
 #include "base/child.h"
+#include "base/cut.h"
 #include "base/file.h"
 #include "core/format.h"
 #include "core/replication/site.h"
 #include "daemon/words/orders.h"
+#include "driver/engines/postgresql/copy_fetch.h"
+#include "driver/engines/postgresql/shipper.h"
 #include "driver/process/process.h"
 #include "driver/ship/stream.h"
 #include "ship/jobs.h"
@@ -103,6 +107,48 @@ static void a_directory_is_sealed_only_after_both_sites_are_upgraded(void **stat
     }
 }
 
+/* No seal is in the repository, as after someone has deleted it. */
+static void a_replica_fetches_a_segment_without_a_tag_only_beside_older_nodes(void **state)
+{
+    static const struct {
+        const char *key;
+        bool authenticated;
+        int result;
+    } cases[] = {
+        {"key", true, -ENOENT}, {"missing", true, -ENOENT}, {"key", false, 0}, {"", true, 0}};
+    static struct hf_driver_request request;
+    const struct hf_segment_header header = {.system = 7, .segment_bytes = 1U << 20};
+    struct hf_fetch fetch = {.request = &request,
+                             .state = hf_fetch_state_new(-1),
+                             .segment_bytes = header.segment_bytes,
+                             .timeline = 1,
+                             .system = header.system,
+                             .archive = hf_ship_path("%s/prod/a", root.text)};
+    (void)state;
+    load(root.text);
+    for (const char *const *name =
+             HF_ARGV("prod/a", "prod/a/log", "pg_wal", "pg_wal/archive_status");
+         *name; name++)
+        assert_int_equal(mkdir(hf_ship_path("%s/%s", root.text, *name).text, 0700), 0);
+    int fd = creat(
+        hf_ship_path("%s/log/%s", fetch.archive.text, hf_fetch_name(&fetch, 0).text).text, 0600);
+    assert_int_equal(write(fd, &header, sizeof(header)), sizeof(header));
+    assert_int_equal(ftruncate(fd, header.segment_bytes), 0);
+    hf_ship_close(&fd);
+    hf_cut(request.engine.user, sizeof(request.engine.user), "%s", getpwuid(geteuid())->pw_name);
+    hf_cut(request.engine.data, sizeof(request.engine.data), "%s", root.text);
+    for (size_t n = 0; n < sizeof(cases) / sizeof(cases[0]); n++) {
+        hf_cut(request.engine.backups, sizeof(request.engine.backups),
+               "{\"folder\": \"%s\", \"key\": \"%s\", \"authenticated\": %s}", root.text,
+               cases[n].key[0] ? hf_ship_path("%s/%s", root.text, cases[n].key).text : "",
+               cases[n].authenticated ? "true" : "false");
+        fetch.state->next = 0;
+        assert_int_equal(hf_fetch_from_archive(&fetch, header.segment_bytes), cases[n].result);
+        assert_int_equal(fetch.state->next, cases[n].result ? 0 : header.segment_bytes);
+    }
+    hf_fetch_state_free(fetch.state);
+}
+
 /* Waits until age runs, and then ends the stream with the result of opening its key. */
 static ssize_t open_key_of_age(void *user, void *data, size_t size)
 {
@@ -152,6 +198,7 @@ int main(void)
         cmocka_unit_test(a_saved_file_is_bound_to_its_name_and_contents),
         cmocka_unit_test(the_part_list_of_a_replica_needs_a_tag),
         cmocka_unit_test(a_directory_is_sealed_only_after_both_sites_are_upgraded),
+        cmocka_unit_test(a_replica_fetches_a_segment_without_a_tag_only_beside_older_nodes),
         cmocka_unit_test(the_database_user_cannot_read_the_key_from_age),
     };
     return cmocka_run_group_tests(tests, make_root, remove_root);

@@ -94,8 +94,9 @@ static void set_archive_command(struct hf_host *host, const struct hf_action *ac
     bool ships = state->spec.instances[root].ship != HF_SHIP_NO;
     json_auto_t *input = ships ? hf_backups_input(host, root) : NULL;
     json_auto_t *repository = json_object();
-    for (const char *const *key = HF_ARGV("folder", "home", "endpoint", "credentials", "key"); *key;
-         key++)
+    for (const char *const *key =
+             HF_ARGV("folder", "home", "endpoint", "credentials", "key", "authenticated");
+         *key; key++)
         (void)json_object_set(repository, *key, json_object_get(input, *key));
     (void)json_dumpb(repository,
                      memset(request->engine.backups, 0, sizeof(request->engine.backups)),
@@ -307,8 +308,10 @@ static void update_archiver(struct hf_host *host, uint16_t i)
             (struct periodic){.host = host, .name = (*archiver)->name, .word = "tidy"};
         hf_thaw_anyway(state->spec.instances[serving].name);
     }
-    if (*archiver && backups->config_version != state->config_version)
-        (*archiver)->tidy.due_ms = (*archiver)->look.due_ms = 0;
+    if (*archiver && backups->config_version != state->config_version) {
+        (*archiver)->look.due_ms = 0;
+        (*archiver)->outdated = true; /* also if a job with the old configuration is running */
+    }
     if (*archiver)
         run_archiver(host, i, *archiver);
 }

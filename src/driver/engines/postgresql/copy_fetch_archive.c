@@ -63,10 +63,16 @@ static int install(struct hf_ship *ship, const struct hf_fetch *fetch, const cha
 {
     struct hf_ship_path draft = hf_ship_path("%s/" HF_FETCH_DRAFT, ship->data);
     struct hf_segment_header header;
+    json_auto_t *unauthenticated = json_array();
     (void)unlink(draft.text);
+    ship->warnings = unauthenticated;
     int r = hf_archive_get(ship, HF_ARCHIVE_LOG, stored, draft.text);
+    ship->warnings = NULL;
     if (r < 0)
         return r;
+    /* Nobody would see a warning, so a segment needs a tag as soon as all writers add one. */
+    if (json_array_size(unauthenticated) && hf_auth_seals(ship))
+        return -ENOENT;
     if (!hf_postgresql_read_segment(ship->user, draft.text, &header) ||
         header.system != fetch->system)
         return -ENOENT;
