@@ -9,6 +9,7 @@
 #include <stdint.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/mount.h>
 #include <unistd.h>
 
 #include <cmocka.h>
@@ -31,7 +32,7 @@ static struct hf_ship_path root;
 static int make_root(void **state)
 {
     (void)state;
-    root = hf_ship_path("/tmp/holdfast-auth.XXXXXX");
+    root = hf_ship_path("/dev/shm/holdfast-auth.XXXXXX"); /* a repository must be mounted */
     return !mkdtemp(root.text) || mkdir(hf_ship_path("%s/prod", root.text).text, 0700) < 0;
 }
 
@@ -125,6 +126,10 @@ static void a_replica_fetches_a_segment_without_a_tag_only_beside_older_nodes(vo
                              .system = header.system,
                              .archive = hf_ship_path("%s/prod/a", root.text)};
     (void)state;
+    if (geteuid() == 0 && /* root would leave a scratch directory in /run */
+        (unshare(CLONE_NEWNS) < 0 || mount(NULL, "/", NULL, MS_REC | MS_PRIVATE, NULL) < 0 ||
+         mount("tmpfs", "/run", "tmpfs", 0, NULL) < 0))
+        skip_because("needs a mount namespace");
     load(root.text);
     for (const char *const *name =
              HF_ARGV("prod/a", "prod/a/log", "pg_wal", "pg_wal/archive_status");
