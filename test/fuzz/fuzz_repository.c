@@ -2,14 +2,18 @@
  * fuzz_repository.c - a backup directory: manifests, restore points, records and file names.
  *
  * The first part is the engine's name. The second is a JSON object that maps paths below the
- * cluster's directory to their contents: a string, or else a document.
+ * cluster's directory to their contents: a string, or else a document. A capital letter at the
+ * start makes the repository encrypted. A document with "mac": true then gets a valid tag.
  */
+#include <ctype.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "base/clock.h"
 #include "daemon/words/orders.h"
 #include "driver/engines/postgresql/shipper.h"
+#include "driver/ship/access.h"
+#include "driver/ship/auth.h"
 #include "driver/ship/layout.h"
 #include "files.h"
 #include "ship/jobs.h"
@@ -39,14 +43,28 @@ int fake_hf_ship_wait(pid_t pid)
 static void write_files(json_t *files)
 {
     for (void *at = json_object_iter(files); at; at = json_object_iter_next(files, at)) {
-        const json_t *value = json_object_iter_value(at);
+        json_t *value = json_object_iter_value(at);
+        struct hf_ship_path name = hf_ship_path("home/%s", json_object_iter_key(at));
+        json_auto_t *tagged = NULL;
+        if (json_is_true(json_object_get(value, "mac")) && json_object_del(value, "mac") == 0)
+            tagged = hf_auth_sign(value, fuzz_path(name.text).text, NULL);
+        value = tagged ? tagged : value;
         char *text = json_is_string(value) ? strdup(json_string_value(value))
                                            : json_dumps(value, JSON_ENCODE_ANY);
         HF_ASSERT(text);
-        (void)fuzz_try_write(hf_ship_path("home/%s", json_object_iter_key(at)).text, text,
-                             strlen(text));
+        (void)fuzz_try_write(name.text, text, strlen(text));
         free(text);
     }
+}
+
+static void set_key(bool encrypted)
+{
+    json_auto_t *access =
+        json_pack("{s:s, s:s, s:s, s:[s, s], s:{}}", "folder", instance.ship.folder, "key",
+                  encrypted ? "/key" : "", "identities", "AGE-SECRET-KEY-1A\nAGE-SECRET-KEY-1B\n",
+                  "recipients", "age1aaaaaaaaaaaaaaaaaaaa", "age1bbbbbbbbbbbbbbbbbbbb", "tag_keys");
+    hf_access_import(access);
+    (void)json_object_clear(hf_auth_refused());
 }
 
 static void list(struct hf_ship *cluster)
@@ -131,12 +149,15 @@ static void maintain(struct hf_ship *ship)
     (void)hf_verify_pass(&verifier, HF_VERIFY_ALL);
     hf_verify_manifests(&verifier);
     hf_gaps_report(&verifier, bases);
+    hf_authenticity_report(&verifier);
+    (void)hf_auth_check_tag(fuzz_path("home/cluster.yaml.age").text, "home/cluster.yaml.age", "", 0,
+                            NULL);
     judge_retention(ship, bases);
 }
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
-    const char *type = size && data[0] == 'm' ? "mariadb" : "postgresql";
+    const char *type = size && tolower(data[0]) == 'm' ? "mariadb" : "postgresql";
     struct hf_ship cluster, ship;
     fuzz_begin(&instance, type, data, size);
     json_auto_t *files = json_loads(instance.parts[FILES].text, 0, NULL);
@@ -153,7 +174,10 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     hf_ship_init(&ship, own);
     ship.into = ship.folder;
     fuzz_write("data/PG_VERSION", "15\n", 3);
+    set_key(size && isupper(data[0]));
     write_files(files);
+    if (hf_access_encrypts()) /* also makes the library forget the previous input's seal */
+        (void)hf_auth_seal(&ship);
     list(&cluster);
     restore(order, &cluster, &ship);
     maintain(&ship);
