@@ -3,6 +3,7 @@
 
 #include "base/stated.h"
 #include "base/strbuf.h"
+#include "base/warning_code.h"
 #include "validate/family.h"
 #include "validate/rules.h"
 
@@ -33,21 +34,6 @@ static void add(struct readiness *r, json_t *list, const char *code,
     json_t *item = json_pack("{s:s, s:s?, s:o, s:o}", "code", code, "instance",
                              instance ? instance->name : NULL, "text", text, "fix", fix);
     r->run.failed |= json_array_append_new(list, item) < 0;
-}
-
-/* The configuration does not show whether the running cluster follows it. */
-static void require_no_warning(struct readiness *r, const char *warning_code, const char *code,
-                               const struct hf_instance_spec *instance)
-{
-    size_t k;
-    const json_t *warning;
-    json_array_foreach(hf_fact(r->run.in->status, "warnings"), k, warning)
-    {
-        if (strcmp(hf_fact_text(warning, "code"), warning_code) == 0 &&
-            (!instance || strcmp(hf_fact_text(warning, "instance"), instance->name) == 0))
-            add(r, r->missing, code, instance, json_string(hf_fact_text(warning, "text")),
-                json_string(hf_fact_text(warning, "hint")));
-    }
 }
 
 /* ---- The checks ---- */
@@ -196,7 +182,6 @@ static void require_destination(struct readiness *r, const char *way, const char
 static void require_alerts(struct readiness *r)
 {
     const struct hf_alerts_spec *alerts = &r->run.spec->cluster.alerts;
-    require_no_warning(r, "alerts-way", "alerts", NULL);
     require_destination(r, "webhook", alerts->webhook);
     require_destination(r, "mail", alerts->mail);
     require_destination(r, "command", alerts->command);
@@ -275,8 +260,6 @@ static void require_own_tls(struct readiness *r, const struct hf_instance_spec *
 
 static void require_tls(struct readiness *r, const struct hf_instance_spec *instance)
 {
-    require_no_warning(r, "tls-incomplete", "tls", instance);
-    require_no_warning(r, "certificate-expires", "tls", instance);
     /* In a file, `off` may stand for a default that only the daemon knows. */
     if (instance->tls.mode == HF_TLS_OFF && !r->run.in->from_file)
         add(r, r->missing, "tls", instance,
@@ -379,6 +362,70 @@ static void require_instances(struct readiness *r)
                         "`shipping.encryption_key`) to that file."));
 }
 
+/* ---- The warnings of the running cluster ---- */
+
+/* A warning without a row blocks the verdict under its own code, also one of a newer version. */
+static const struct {
+    const char *requirement; /* the code under which the warning blocks, or NULL */
+    const char *repeats;     /* it is omitted if this requirement is already missing */
+    bool note;               /* a past event, a deliberate choice or advice */
+} treatments[HF_WARNING_CODES] = {
+    [HF_WARNING_TLS_INCOMPLETE] = {.requirement = "tls"},
+    [HF_WARNING_CERTIFICATE_EXPIRES] = {.requirement = "tls"},
+    [HF_WARNING_ALERTS_WAY] = {.requirement = "alerts"},
+    [HF_WARNING_ALERTS_WAIT] = {.repeats = "alerts"},
+    [HF_WARNING_SHIPPING_FAILS] = {.repeats = "archiving"},
+    [HF_WARNING_CLOCK_JUMPED] = {.note = true},
+    [HF_WARNING_DATA_OLDER] = {.note = true},
+    [HF_WARNING_ENGINE_ENDED] = {.note = true},
+    [HF_WARNING_ENGINE_FAILED] = {.note = true},
+    [HF_WARNING_START_FAILED] = {.note = true},
+    [HF_WARNING_OPERATION_FAILED] = {.note = true},
+    [HF_WARNING_PATCH_FAILED] = {.note = true},
+    [HF_WARNING_SETTING_OVERRIDDEN] = {.note = true},
+    [HF_WARNING_SIZE_WAITS] = {.note = true},
+    [HF_WARNING_RECOVERY_LIMIT_STAYS] = {.note = true},
+    [HF_WARNING_PREPARED_OLD] = {.note = true},
+    [HF_WARNING_COPY_CANNOT_WATCH] = {.note = true},
+    [HF_WARNING_COPY_LOG_KEPT] = {.note = true},
+    [HF_WARNING_DATA_SET_ASIDE] = {.note = true},
+    [HF_WARNING_SHIPPING_ROOM] = {.note = true},
+    [HF_WARNING_BACKUP_OTHER_DATABASE] = {.note = true},
+    [HF_WARNING_ARCHIVE_COMMAND_REPLACED] = {.note = true},
+    [HF_WARNING_POOLER] = {.note = true},
+    [HF_WARNING_ROLES_GROUP] = {.note = true},
+};
+
+static bool is_missing(const struct readiness *r, const char *code)
+{
+    for (size_t k = 0; k < json_array_size(r->missing); k++)
+        if (strcmp(hf_fact_text(json_array_get(r->missing, k), "code"), code) == 0)
+            return true;
+    return false;
+}
+
+/* The configuration does not show whether the running cluster follows it. */
+static void require_no_warnings(struct readiness *r)
+{
+    size_t k;
+    const json_t *warning;
+    json_array_foreach(hf_fact(r->run.in->status, "warnings"), k, warning)
+    {
+        const char *code = hf_fact_text(warning, "code"), *hint = hf_fact_text(warning, "hint");
+        enum hf_warning_code known = hf_warning_find(code);
+        if (treatments[known].repeats && is_missing(r, treatments[known].repeats))
+            continue;
+        json_t *item = json_pack(
+            "{s:s, s:O?, s:s, s:s}", "code",
+            treatments[known].requirement ? treatments[known].requirement : code, "instance",
+            json_object_get(warning, "instance"), "text", hf_fact_text(warning, "text"), "fix",
+            hint[0] ? hint
+                    : "Fix the cause. `holdfast status` shows when the warning has cleared.");
+        r->run.failed |=
+            json_array_append_new(treatments[known].note ? r->notes : r->missing, item) < 0;
+    }
+}
+
 json_t *hf_readiness(const struct hf_validate_input *input, const struct hf_outcome *outcomes,
                      size_t count)
 {
@@ -392,6 +439,7 @@ json_t *hf_readiness(const struct hf_validate_input *input, const struct hf_outc
         require_votes(&r);
         require_instances(&r);
         require_alerts(&r);
+        require_no_warnings(&r);
     }
     return r.run.failed ? NULL
                         : json_pack("{s:b, s:O, s:O}", "ready", json_array_size(missing) == 0,

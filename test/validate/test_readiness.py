@@ -103,6 +103,33 @@ class Readiness(unittest.TestCase):
             self.status["warnings"] = [{"code": warning, "instance": "msgbox", "text": "cause", "hint": "fix"}]
             self.assertEqual(self.missing(), {code: "cause fix"})
 
+    def test_warnings_without_an_instance(self):
+        for warning in ("tls-incomplete", "certificate-expires"):
+            self.status["warnings"] = [{"code": warning, "node": "db2", "text": "the console", "hint": "fix"}]
+            self.assertEqual(self.missing(), {"tls": "the console fix"})
+            self.assertIsNone(self.readiness["missing"][0]["instance"])
+
+    def test_other_warnings_block_under_their_own_code(self):
+        codes = ["backup-damaged", "backup-key-exposed", "backup-fails", "drill-failed", "shipping-fails", "copies-few",
+                 "maintenance", "no-next", "two-primaries", "would-not-start", "last-vote", "of-a-newer-version"]
+        self.status["warnings"] = [{"code": code, "instance": "msgbox", "text": "cause"} for code in codes]
+        missing = self.missing()
+        self.assertEqual((list(missing), self.code), (codes, 0))
+        self.assertIn("holdfast status", missing["no-next"])
+        self.assertEqual({item["instance"] for item in self.readiness["missing"]}, {"msgbox"})
+
+    def test_a_warning_does_not_repeat_a_requirement(self):
+        self.backups.update(fault="the bucket does not exist")
+        self.alerts["ways"][0]["waiting"] = 1
+        self.status["warnings"] = [{"code": code, "text": "cause"} for code in ("shipping-fails", "alerts-wait")]
+        self.assertEqual(list(self.missing()), ["archiving", "alerts"])
+
+    def test_past_events_and_advice_are_notes(self):
+        codes = ["engine-ended", "operation-failed", "backup-other-database"]
+        self.status["warnings"] = [{"code": code, "text": "cause", "hint": "fix"} for code in codes]
+        self.assertEqual(self.missing(), {})
+        self.assertEqual([note["code"] for note in self.readiness["notes"]], codes)
+
     def expect_only(self, code, words):
         """The finding blocks the verdict, and leaves the exit code alone."""
         missing = self.missing()
