@@ -118,7 +118,7 @@ static bool judge_rules(struct hf_run *run, const struct hf_instance_spec *insta
     }
     if (found && !json_array_size(found))
         hf_saw(run, HF_RESULT_PASS, hf_node_name(run, n),
-               "instance %s: no rule or account admits clients from the network without a password",
+               "instance %s: the server admits clients from the network, and only with a password",
                instance->name);
     return found != NULL;
 }

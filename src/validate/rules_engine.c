@@ -464,11 +464,10 @@ const struct hf_check hf_checks_engine[] = {
      "Fix the reported cause. The name must resolve, the server must listen at that address, and "
      "its certificate must be valid for the host and issued by an authority in the CA file.",
      .run = hf_rule_connection},
-    {"engine.access", "No server admits clients from the network without a password",
-     "Anyone who can reach such a server can log in. Replicas count too, because they serve reads "
-     "and can become the primary.",
-     "Run the fix that the finding names, or require a password in that rule or account.",
-     .run = hf_rule_access},
+    {"engine.access", "Each server admits clients from the network, and only with a password",
+     "Without a password, anyone who can reach the server can log in. Replicas count too, because "
+     "they serve reads and can become the primary.",
+     "Run the fix that the finding names.", .run = hf_rule_access},
     {"engine.secrets", "cluster.yaml contains no database passwords or other secrets",
      "A secret in cluster.yaml is copied to every node's journal and event logs and to the witness "
      "disk, and remains in earlier configuration versions.",

@@ -1,9 +1,10 @@
 /*
- * exposure.c - connects as a client, and finds the accounts that need no password.
+ * exposure.c - connects as a client, and checks that the accounts admit clients, with a password.
  *
  * A server blocks a host after max_connect_errors failed handshakes, which would also stop that
  * node's replica. It does not count those from a loopback address. The node that has an address
- * therefore connects to it from a loopback address, and the other nodes skip it.
+ * therefore connects to it from a loopback address, and the other nodes skip it. Holdfast's own
+ * account (login.c) makes the server admit that address, also with skip_name_resolve.
  */
 #include "driver/engines/mariadb/exposure.h"
 
@@ -13,7 +14,8 @@
 #include <errmsg.h>
 #include <mysqld_error.h>
 
-#include "driver/engines/mariadb/mariadb.h"
+#include "driver/engines/mariadb/access.h"
+#include "driver/engines/server/copy_member.h"
 
 /* Failed logins can lock an account, so the name must not be that of a real one. */
 #define NO_ACCOUNT "holdfast_validate"
@@ -28,6 +30,24 @@ static bool is_about_login(unsigned error)
     return error == ER_ACCESS_DENIED_ERROR || error == ER_ACCESS_DENIED_NO_PASSWORD_ERROR ||
            error == ER_NOT_SUPPORTED_AUTH_MODE || error == ER_PLUGIN_IS_NOT_LOADED ||
            error == CR_AUTH_PLUGIN_CANNOT_LOAD;
+}
+
+/* A client that requires TLS gets the server's error only as part of its own. */
+static bool is_host_refused(MYSQL *client)
+{
+    return mysql_errno(client) == ER_HOST_NOT_PRIVILEGED ||
+           (mysql_errno(client) == CR_CONNECTION_ERROR && strstr(mysql_error(client), "1130 - "));
+}
+
+static const char *fix_for(MYSQL *client, const struct hf_connect_target *target)
+{
+    if (!is_host_refused(client))
+        return "";
+    return target->local
+               ? "; the server lacks the account " HF_MARIADB_ACCOUNT ", which `holdfast restart "
+                 "INSTANCE` creates"
+               : "; no account matches that host, so run CREATE USER holdfast_node@'HOST' "
+                 "IDENTIFIED BY 'PASSWORD' ACCOUNT LOCK";
 }
 
 static void set_options(MYSQL *client, const struct hf_connect_target *target)
@@ -63,11 +83,14 @@ enum hf_connect_result hf_mariadb_connect(const struct hf_connect_target *target
     enum hf_connect_result result = HF_CONNECT_OPEN;
     if (!mysql_real_connect(client, target->host, NO_ACCOUNT, "", NULL, target->port, NULL, 0))
         result = is_about_login(mysql_errno(client)) ? HF_CONNECT_REACHED : HF_CONNECT_FAILED;
-    hf_error_set(ret_text, "%s",
-                 result == HF_CONNECT_OPEN ? "an unknown user" : mysql_error(client));
+    hf_error_set(ret_text, "%s%s",
+                 result == HF_CONNECT_OPEN ? "an unknown user" : mysql_error(client),
+                 fix_for(client, target));
     mysql_close(client);
     return result;
 }
+
+#define LOOPBACK "'^(localhost|::1|127[.][0-9.%_]+(/255[.][0-9.]+|/([89]|[1-3][0-9]))?)$'"
 
 /* Each query has the unlocked accounts that use a password plugin, with the column `is_empty`. An
  * account that requires a client certificate needs no password. */
@@ -75,8 +98,8 @@ enum hf_connect_result hf_mariadb_connect(const struct hf_connect_target *target
     "SELECT DISTINCT CONCAT('the account ', account, IF(User = '', ' is anonymous; run DROP USER " \
     "', ' has no password; run ALTER USER '), account, IF(User = '', '', ' IDENTIFIED BY "         \
     "''PASSWORD''')) FROM (SELECT User, Host, CONCAT(QUOTE(User), '@', QUOTE(Host)) AS "           \
-    "account, " accounts ") accounts WHERE User = '' OR is_empty AND Host NOT RLIKE "              \
-    "'^(localhost|::1|127[.][0-9.%_]+(/255[.][0-9.]+|/([89]|[1-3][0-9]))?)$' ORDER BY 1 LIMIT 20"
+    "account, " accounts ") accounts WHERE User = '' OR is_empty AND Host NOT RLIKE " LOOPBACK     \
+    " ORDER BY 1 LIMIT 20"
 
 /* auth_or lists alternative methods, in which an empty object stands for the row's own. The
  * constant is the ed25519 key of an empty password. */
@@ -97,6 +120,20 @@ static const char mysql_accounts[] =
              "AND x509_subject = '' AS is_empty FROM mysql.user WHERE account_locked = 'N' AND "
              "plugin IN ('mysql_native_password', 'caching_sha2_password', 'sha256_password')");
 
+/* Counts the unlocked accounts for other hosts. An account with the privilege REPLICATION SLAVE
+ * (bit 19) but without INSERT (bit 1) is for replicas. */
+#define CLIENTS(accounts)                                                                          \
+    "SELECT COUNT(*) FROM " accounts " AND User NOT IN ('" HF_MARIADB_ACCOUNT                      \
+    "', '" HF_MEMBER_LOGIN "') AND Host NOT RLIKE " LOOPBACK
+
+static const char mariadb_clients[] = CLIENTS(
+    "mysql.global_priv WHERE IFNULL(JSON_VALUE(Priv, '$.is_role'), '0') IN ('0', 'false') AND "
+    "IFNULL(JSON_VALUE(Priv, '$.account_locked'), '0') IN ('0', 'false') AND (CAST(IFNULL("
+    "JSON_VALUE(Priv, '$.access'), 0) AS UNSIGNED) & (1 << 19 | 1 << 1)) <> 1 << 19");
+
+static const char mysql_clients[] = CLIENTS(
+    "mysql.user WHERE account_locked = 'N' AND (Repl_slave_priv = 'N' OR Insert_priv = 'Y')");
+
 /* Not every version has a variable for this option, but such a session has no real account. */
 static const char skips_grants[] = "SELECT CURRENT_USER() RLIKE '@(skip-grants host)?$'";
 
@@ -106,12 +143,17 @@ int hf_mariadb_open_accounts(const struct hf_driver_request *request, uint64_t u
     struct hf_mariadb own;
     if (hf_server_main_process(request->instance, 0) <= 0)
         return -ENOENT;
-    const char *accounts =
-        hf_dialect(request)->kind == HF_ENGINE_MYSQL ? mysql_accounts : mariadb_accounts;
+    bool mysql = hf_dialect(request)->kind == HF_ENGINE_MYSQL;
+    const char *accounts = mysql ? mysql_accounts : mariadb_accounts;
+    const char *clients = mysql ? mysql_clients : mariadb_clients;
     hf_mariadb_init(&own);
     bool answered = hf_mariadb_open(&own, request->instance, until_ms) == HF_ANSWER_YES &&
                     hf_mariadb_ask_all(&own, accounts, until_ms, out) == HF_ANSWER_YES &&
-                    hf_mariadb_ask(&own, skips_grants, until_ms) == HF_ANSWER_YES;
+                    hf_mariadb_ask(&own, clients, until_ms) == HF_ANSWER_YES;
+    if (answered && own.value[0] == '0')
+        hf_strbuf_add(out, "the server admits no client from the network; run CREATE USER "
+                           "NAME@'HOST' IDENTIFIED BY 'PASSWORD' for your application\n");
+    answered = answered && hf_mariadb_ask(&own, skips_grants, until_ms) == HF_ANSWER_YES;
     if (answered && own.value[0] == '1')
         hf_strbuf_add(out, "the server checks no passwords; remove skip_grant_tables from its "
                            "settings and restart it\n");

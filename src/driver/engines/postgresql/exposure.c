@@ -1,5 +1,5 @@
 /*
- * exposure.c - connects as a client, and finds the rules that admit clients without a password.
+ * exposure.c - connects as a client, and checks that the rules admit clients, with a password.
  *
  * The server shows the rules of its files, not those that it has loaded. They are the same unless
  * a file has an error or has changed since the last reload, and both cases are reported.
@@ -11,10 +11,10 @@
 #include <string.h>
 #include <sys/stat.h>
 
+#include "base/environment.h"
 #include "base/theirs.h"
 #include "driver/engines/postgresql/connection.h"
 
-#define NO_FILE "/dev/null/none" /* keeps libpq from using the home directory */
 #define RELOAD "run SELECT pg_reload_conf()"
 
 static void add_parameter(struct hf_strbuf *uri, const char *name, const char *value)
@@ -33,10 +33,10 @@ enum hf_connect_result hf_postgresql_connect(const struct hf_connect_target *tar
     hf_connection_init(&connection);
     /* Later parameters override the string's list of hosts, which also names replicas. */
     hf_strbuf_addf(&uri,
-                   "%s&port=%u&target_session_attrs=any&gssencmode=disable&passfile=" NO_FILE
-                   "&sslcert=" NO_FILE "&sslcrl=" NO_FILE "%s",
+                   "%s&port=%u&target_session_attrs=any&gssencmode=disable&passfile=" HF_NO_FILE
+                   "&sslcert=" HF_NO_FILE "&sslcrl=" HF_NO_FILE "%s",
                    target->string, target->port,
-                   target->ca ? "" : "&sslmode=prefer&sslrootcert=" NO_FILE);
+                   target->ca ? "" : "&sslmode=prefer&sslrootcert=" HF_NO_FILE);
     add_parameter(&uri, "host", target->host);
     add_parameter(&uri, "user", target->superuser);
     connection.conninfo = uri.data;
@@ -64,22 +64,43 @@ enum hf_connect_result hf_postgresql_connect(const struct hf_connect_target *tar
     "'hostgssenc' THEN '{gss}' WHEN 'hostnogssenc' THEN '{ssl,plain}' END::text[] AS transports "  \
     "FROM pg_hba_file_rules() WITH ORDINALITY r) "
 
-/* `ident` believes the client's host. A rule is harmless if it matches only loopback addresses, or
- * if earlier rules match each of its transports, databases, users and address families. */
+#define IS_LOOPBACK                                                                                \
+    "(lower(address) = 'localhost' OR net <<= '127/8' AND mask >= '255.0.0.0' OR net IN ('::1', "  \
+    "'::ffff:127.0.0.1'))"
+
+/* Whether rule r is the first to match some transport t, database d, user u and address family f
+ * that meet the condition. */
+#define DECIDES(condition)                                                                         \
+    "EXISTS (SELECT FROM unnest(transports) t, unnest(database) d, unnest(user_name) u, "          \
+    "unnest('{4,6}'::int[]) f WHERE " condition " AND "                                            \
+    "coalesce(family(net), f) = f AND NOT EXISTS (SELECT FROM rules e WHERE e.ordinality < "       \
+    "r.ordinality AND e.error IS NULL AND t = ANY (e.transports) AND (d = ANY (e.database) OR "    \
+    "d <> 'replication' AND 'all' = ANY (e.database)) AND e.user_name && ARRAY[u, 'all'] AND "     \
+    "CASE WHEN e.net IS NULL THEN e.address IN ('all', r.address) WHEN family(e.net) <> f THEN "   \
+    "false WHEN r.net IS NULL THEN e.mask IN ('0.0.0.0', '::') WHEN family(r.net) = f THEN "       \
+    "r.net & e.mask = e.net AND r.mask & e.mask = e.mask END))"
+
+/* `ident` believes the client's host. */
 static const char open_rules[] = RULES
     "SELECT format('line %s of %s admits clients without a password (%s); remove the line or use "
     "scram-sha-256, then " RELOAD "', line_number, file, concat_ws(' ', type, "
     "array_to_string(database, ','), array_to_string(user_name, ','), address, netmask, "
-    "auth_method)) FROM rules r WHERE auth_method IN ('trust', 'ident') AND "
-    "(lower(address) = 'localhost' OR net <<= '127/8' AND mask >= '255.0.0.0' OR "
-    "net IN ('::1', '::ffff:127.0.0.1')) IS NOT TRUE AND EXISTS (SELECT FROM unnest(transports) t, "
-    "unnest(database) d, unnest(user_name) u, unnest('{4,6}'::int[]) f WHERE "
-    "coalesce(family(net), f) = f AND NOT EXISTS (SELECT FROM rules e WHERE e.ordinality < "
-    "r.ordinality AND e.error IS NULL AND t = ANY (e.transports) AND (d = ANY (e.database) OR "
-    "d <> 'replication' AND 'all' = ANY (e.database)) AND e.user_name && ARRAY[u, 'all'] AND CASE "
-    "WHEN e.net IS NULL THEN e.address IN ('all', r.address) WHEN family(e.net) <> f THEN false "
-    "WHEN r.net IS NULL THEN e.mask IN ('0.0.0.0', '::') WHEN family(r.net) = f THEN "
-    "r.net & e.mask = e.net AND r.mask & e.mask = e.mask END)) ORDER BY ordinality LIMIT 20";
+    "auth_method)) FROM rules r WHERE auth_method IN ('trust', 'ident') AND " IS_LOOPBACK
+    " IS NOT TRUE AND " DECIDES("true") " ORDER BY ordinality LIMIT 20";
+
+/* A replication login also has a rule for the database postgres. */
+#define IS_CLIENT                                                                                  \
+    "(t <> 'ssl' OR current_setting('ssl') = 'on') AND d <> 'replication' AND NOT (d = "           \
+    "'postgres' AND u <> 'all' AND EXISTS (SELECT FROM rules o WHERE 'replication' = ANY "         \
+    "(o.database) AND u = ANY (o.user_name) AND o.auth_method <> 'reject'))"
+
+/* A line without a type is invalid, which check_loaded reports. */
+static const char no_client_rule[] = RULES
+    "SELECT format('%s admits no client from the network; add a line such as \"host all all "
+    "samenet scram-sha-256\" before any line that rejects these clients, then " RELOAD "', "
+    "current_setting('hba_file')) WHERE NOT EXISTS (SELECT FROM rules r WHERE type IS NULL OR "
+    "auth_method <> 'reject' AND address <> 'samehost' AND " IS_LOOPBACK
+    " IS NOT TRUE AND " DECIDES(IS_CLIENT) ")";
 
 /* For each file: when the server last loaded it in microseconds, whether it is valid, its path. */
 static const char rule_files[] =
@@ -108,8 +129,14 @@ int hf_postgresql_open_rules(const struct hf_driver_request *request, hf_server_
                              uint64_t until_ms, struct hf_strbuf *out)
 {
     struct hf_strbuf HF_STRBUF_CLEANUP files;
+    struct hf_strbuf HF_STRBUF_CLEANUP closed;
     hf_strbuf_init(&files);
+    hf_strbuf_init(&closed);
     int r = ask(request, open_rules, until_ms, out);
+    if (r == 0)
+        r = ask(request, no_client_rule, until_ms, &closed);
+    if (r == 0 && closed.length)
+        hf_strbuf_add(out, closed.data);
     if (r == 0)
         r = ask(request, rule_files, until_ms, &files);
     for (char *rest = files.data; r == 0 && rest && *rest;)

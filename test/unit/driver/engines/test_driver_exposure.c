@@ -22,6 +22,7 @@
 #define OTHER_ADDRESS "10.77.0.101"
 #define DEADLINE_MS 30000
 #define PLUGINS "/var/cache/holdfast-engines/mariadb-plugins/plugin" /* tools/install-engine */
+#define NO_CLIENT "admits no client from the network"
 #define SCRAM "host all all all scram-sha-256\n"
 
 static struct hf_driver_request server;
@@ -128,8 +129,8 @@ static void postgresql_rules(void **state)
         const char *rules, *found;
     } rows[] = {
         {SCRAM, NULL},
-        {"host all all 127.0.0.1/32 trust\nhost all all 127.0.0.0/8 ident\n", NULL},
-        {"host all all ::1/128 trust\nhost replication all localhost trust\n", NULL},
+        {"host all all 127.0.0.1/32 trust\nhost all all 127.0.0.0/8 ident\n" SCRAM, NULL},
+        {"host all all ::1/128 trust\nhost replication all localhost trust\n" SCRAM, NULL},
         {"hostssl all all all cert\n", NULL},
         {"host all all 0.0.0.0/0 trust\n" SCRAM, "line 2 of"},
         {"host all all 127.0.0.1/0 trust\n", "line 2 of"},
@@ -141,8 +142,8 @@ static void postgresql_rules(void **state)
         {"host all @names 2001:db8::/32 trust\n", "alice,bob"},
         /* Earlier rules match every connection that these would match. */
         {SCRAM "host shop app 10.9.0.0/16 trust\n", NULL},
-        {"host all all 10.0.0.0/8 reject\nhost all all 10.9.0.0/16 trust\n", NULL},
-        {"hostnossl all all all reject\nhostnossl all all samenet trust\n", NULL},
+        {"host all all 10.0.0.0/8 reject\nhost all all 10.9.0.0/16 trust\n" SCRAM, NULL},
+        {"hostnossl all all all reject\nhostnossl all all samenet trust\n" SCRAM, NULL},
         {"hostnossl all all all reject\nhostssl all all all md5\nhost all all all trust\n", NULL},
         {"host all all 0.0.0.0/0 md5\nhost all all ::/0 md5\nhost all all samenet trust\n", NULL},
         /* They match only some. */
@@ -154,6 +155,18 @@ static void postgresql_rules(void **state)
         {"host all all samenet md5\nhost all all 10.9.0.0/16 trust\n", "line 3 of"},
         {"host all alice all md5\nhost all @names all trust\n", "line 3 of"},
         {"host shop all all md5\nhost all all all trust\n", "line 3 of"},
+        /* Some client must be able to log in. */
+        {"", NO_CLIENT},
+        {"host all all 127.0.0.1/32 md5\nhost all all ::1/128 md5\n", NO_CLIENT},
+        {"host all all samehost md5\nhost all all localhost md5\n", NO_CLIENT},
+        {"host all all all reject\n" SCRAM, NO_CLIENT},
+        {"hostnossl all all all reject\nhostnossl all all all md5\n", NO_CLIENT},
+        {"host replication all all md5\n", NO_CLIENT},
+        {"hostssl replication,postgres \"holdfast_replication\" 10.9.0.2/32 md5\n", NO_CLIENT},
+        {"host replication,postgres \"repl\" 2001:db8::2/128 md5\n", NO_CLIENT},
+        {"host postgres app 10.9.0.2/32 md5\n", NULL},
+        {"host replication,shop app 10.9.0.2/32 md5\n", NULL},
+        {"host all bob all reject\nhost shop @names .example.org md5\n", NULL},
         /* The server keeps its earlier rules. */
         {"host all all all nonsense\n", "is invalid"},
         {"host all all all md5 nonsense=1\n", "is invalid"},
@@ -214,6 +227,8 @@ static void postgresql_connections(void **state)
     start_postgresql(false);
     expect_connection(ADDRESS, "server.crt", HF_CONNECT_FAILED, "does not support SSL");
     expect_connection(ADDRESS, NULL, HF_CONNECT_REACHED, "");
+    load_rules("hostssl all all all md5\n");
+    expect_finding("a rule for TLS on a server without it", NO_CLIENT);
 }
 
 /* ---- MariaDB ---- */
@@ -266,6 +281,11 @@ static void mariadb_accounts(void **state)
     bool ed25519 = access(PLUGINS "/auth_ed25519.so", R_OK) == 0;
     start_mariadb(ed25519 ? "plugin_dir = " PLUGINS "\nplugin_load_add = auth_ed25519" : "");
     (void)sql("CREATE ROLE readers");
+    (void)sql("CREATE USER locked IDENTIFIED BY 'secret' ACCOUNT LOCK");
+    (void)sql("GRANT REPLICATION SLAVE ON *.* TO repl@'10.9.0.2' IDENTIFIED BY 'secret'");
+    (void)sql("CREATE USER holdfast_replication@'10.9.0.2' IDENTIFIED BY 'secret'");
+    expect_finding("no account for clients", NO_CLIENT);
+    (void)sql("GRANT ALL ON *.* TO client@'10.9.%' IDENTIFIED BY 'secret'");
     for (size_t k = 0; k < sizeof(rows) / sizeof(rows[0]); k++) {
         struct hf_ship_path create =
             hf_ship_path("CREATE USER %s %s", rows[k].account, rows[k].more);
@@ -303,6 +323,39 @@ static void mariadb_connections(void **state)
     expect_connection(ADDRESS, NULL, HF_CONNECT_REACHED, "");
 }
 
+/* With skip_name_resolve, only Holdfast's own account admits the loopback address. */
+static void mariadb_without_name_resolution(void **state)
+{
+    (void)state;
+    const struct hf_ship_path settings =
+        hf_ship_path("ssl_cert = %s\nssl_key = %s\nskip_name_resolve = ON", file("server.crt").text,
+                     file("server.key").text);
+    start_mariadb(settings.text);
+    (void)sql(
+        "DELETE FROM mysql.global_priv WHERE Host <> 'localhost' AND User <> 'holdfast_local'");
+    (void)sql("FLUSH PRIVILEGES");
+    (void)sql("CREATE USER app@'10.0.0.%' IDENTIFIED BY 'secret'");
+    expect_connection(ADDRESS, "server.crt", HF_CONNECT_REACHED, "");
+    expect_connection(ADDRESS, "other.crt", HF_CONNECT_FAILED, "certificate");
+
+    /* A server that an earlier release started can lack that account. */
+    (void)sql("DROP USER holdfast_local@'127.0.0.1'");
+    expect_connection(ADDRESS, NULL, HF_CONNECT_FAILED, "holdfast restart");
+    expect_connection(ADDRESS, "server.crt", HF_CONNECT_FAILED, "holdfast restart");
+    mariadb_must_stop(&server);
+    (void)mariadb_must_start(&server);
+    expect_connection(ADDRESS, "server.crt", HF_CONNECT_REACHED, "");
+
+    /* A load balancer's connections do not come from a loopback address. */
+    const struct hf_ship_path ca = file("server.crt");
+    const struct hf_connect_target balancer = {
+        .host = ADDRESS, .port = server.engine.port, .ca = ca.text};
+    assert_int_equal(hf_mariadb_driver.connect(&balancer, &text), HF_CONNECT_FAILED);
+    expect_part(text.text, "CREATE USER");
+    (void)sql("CREATE USER holdfast_node@'" ADDRESS "' IDENTIFIED BY 'secret' ACCOUNT LOCK");
+    assert_int_equal(hf_mariadb_driver.connect(&balancer, &text), HF_CONNECT_REACHED);
+}
+
 /* The certificate is its own authority, so only its dates are wrong. This test replaces it. */
 static void expired_certificate(void **state)
 {
@@ -326,6 +379,7 @@ static int all(void)
         cmocka_unit_test_teardown(postgresql_connections, end_server),
         cmocka_unit_test_teardown(mariadb_accounts, end_server),
         cmocka_unit_test_teardown(mariadb_connections, end_server),
+        cmocka_unit_test_teardown(mariadb_without_name_resolution, end_server),
         cmocka_unit_test_teardown(expired_certificate, end_server),
     };
     return cmocka_run_group_tests(tests, set_up, NULL);
