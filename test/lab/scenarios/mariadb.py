@@ -3,6 +3,8 @@
 from contextlib import contextmanager
 
 from support.client import MariadbClient
+from support.marks import FOLDER, Instance, Shipped
+from support.readiness import KEY, distribute_key, wait_ready
 from support.world import expect, wait_until
 
 CLUSTER = "quick"
@@ -123,6 +125,28 @@ def test_mariadb(world):
         world.cluster.wait_online(INSTANCE, "db2", SERVED_S)
         with rows(world) as client:
             _faults(world, client)
+    finally:
+        world.cluster.run("db1", "offline", INSTANCE)
+        world.cluster.wait_phase(INSTANCE, "offline")
+
+
+def test_mariadb_production(world):
+    """The server has skip_name_resolve, and the only account for clients is for another subnet."""
+    for name in ("msgbox", "main"):
+        world.cluster.run("db1", "offline", name)
+        world.cluster.wait_phase(name, "offline")
+    shipped = Shipped(world, Instance(INSTANCE, "mariadb", 2, "db2, db3"))
+    shipped.mount()
+    distribute_key(world)
+    top = f"alerts: {{command: /bin/true}}\nbackup: {{folder: {FOLDER}, encryption_key: {KEY}}}"
+    text = shipped.yaml(top).replace(world.yaml, world.yaml.partition("instances:")[0])
+    world.cluster.apply(f"{text}    tls: required\n", "db1", "--yes")
+    try:
+        world.cluster.wait_online(INSTANCE, "db2", SERVED_S)
+        world.in_node("db2", ["mariadb", "--no-defaults", f"--socket={SOCKET}", "-e",
+                              "DROP USER app; CREATE USER app@'10.0.0.%' IDENTIFIED BY 'secret'"])
+        world.cluster.run("db1", "alerts", "test")
+        wait_ready(world, lacking=("system.watchdog",))
     finally:
         world.cluster.run("db1", "offline", INSTANCE)
         world.cluster.wait_phase(INSTANCE, "offline")

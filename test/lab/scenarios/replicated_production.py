@@ -10,24 +10,20 @@ from support import REPOSITORY, faults, rolling
 from support.marks import FOLDER, Shipped
 from support.mysqld import Mysqld
 from support.production import HOST
+from support.readiness import KEY, distribute_key, validate, wait_ready
 from support.replicated import ADDRESS, DATA, DEADLINE_S, Replicated
 from support.tls import Authority, Secured
 from support.world import expect, wait_until
 
 CLUSTER = "replicated"
-KEY = "/etc/holdfast/backup.key"
 CA = "/etc/holdfast/ca.crt"
 READER = "10.77.0.101"
-
-
-def _validate(world):
-    return json.loads(world.cluster.attempt("db2", "validate", "--json", timeout=DEADLINE_S).out)
 
 
 def _wait_missing(world, *codes):
     """Check IDs are ignored, because native nodes share the host's services and settings."""
     def reached():
-        missing = _validate(world)["readiness"]["missing"]
+        missing = validate(world)["readiness"]["missing"]
         return [item["code"] for item in missing if "." not in item["code"]] == list(codes)
     wait_until(reached, DEADLINE_S, f"validate lists {codes} as missing")
 
@@ -36,7 +32,7 @@ def test_replicated_production(world):
     Shipped(world).mount()
     orders = Replicated(world, more="    tls: on\n").begin()
     _wait_missing(world, "tls", "backups", "alerts")
-    checks = {check["id"]: check for check in _validate(world)["checks"]}
+    checks = {check["id"]: check for check in validate(world)["checks"]}
     expect(not checks["storage.size"]["applies"], "a check of shared disks does not apply")
     for name in ("engine.settings", "engine.data-version"):
         expect(checks[name]["result"] == "pass", f"the check runs on every member: {checks[name]}")
@@ -49,13 +45,30 @@ def test_replicated_production(world):
     world.cluster.run("db3", "alerts", "test")
     _wait_missing(world, "backup-encryption")
 
-    key = world.in_node("db1", "age-keygen").out
-    for node in world.lab.nodes:
-        node.put(key, KEY, 0o600)
+    distribute_key(world)
     world.cluster.apply(f"{orders.yaml()}  encryption_key: {KEY}\n", "db1", "--yes")
     _wait_missing(world)
+    primary = orders.wait_healthy()
+    world.in_node(primary, f"sed -i '/^host all all 10/s/trust/scram-sha-256/' {DATA}/pg_hba.conf")
+    Secured(world, "postgresql").admin(primary, "SELECT pg_reload_conf()")
+    wait_ready(world)
     left = world.in_node("db1", f"find {FOLDER} -name '.validate.*'").out
     expect(not left, f"the test files are deleted: {left}")
+
+
+def test_replicated_production_mariadb(world):
+    """The server has skip_name_resolve, and the only account for clients is for another subnet."""
+    Shipped(world).mount()
+    distribute_key(world)
+    orders = Mysqld(world, "mariadb", "    tls: required\n    backup: folder\nalerts: {command: /bin/true}\n"
+                                      f"backup:\n  folder: {FOLDER}\n  encryption_key: {KEY}\n").begin()
+    orders.admin(orders.primary(), "DROP USER app")
+    orders.wait_equal()
+    seen = _wait_check(world, "engine.access", "warning")
+    expect(all("admits no client" in one["text"] for one in seen), f"Holdfast's accounts do not count: {seen}")
+    orders.admin(orders.primary(), "CREATE USER app@'10.0.0.%' IDENTIFIED BY 'secret'")
+    world.cluster.run("db1", "alerts", "test")
+    wait_ready(world)
 
 
 def _wait_check(world, name, result):
@@ -63,7 +76,7 @@ def _wait_check(world, name, result):
     last = {}
 
     def reached():
-        last.update(_validate(world))
+        last.update(validate(world))
         check, = (check for check in last["checks"] if check["id"] == name)
         print(f"  {name}: {[one['text'] for one in check['seen'] if one['result'] != 'pass']}", flush=True)
         return check["result"] == result and [one for one in check["seen"] if one["result"] == result]
@@ -74,7 +87,7 @@ def _wait_check(world, name, result):
 
 
 def _alerts_missing(world):
-    return [item["text"] for item in _validate(world)["readiness"]["missing"] if item["code"] == "alerts"]
+    return [item["text"] for item in validate(world)["readiness"]["missing"] if item["code"] == "alerts"]
 
 
 @contextmanager
@@ -127,6 +140,14 @@ def test_replicated_open_database(world):
     orders.admin(primary, "SELECT pg_reload_conf()")
     _wait_check(world, "engine.access", "pass")
 
+    world.in_node(primary, f"sed -i '/^host all all /s/^/#off /' {DATA}/pg_hba.conf")
+    orders.admin(primary, "SELECT pg_reload_conf()")
+    wait_until(lambda: any("admits no client" in one["text"] for one in _wait_check(world, "engine.access", "warning")),
+               DEADLINE_S, "Holdfast's own rules do not count as rules for clients")
+    world.in_node(primary, f"sed -i 's/^#off //' {DATA}/pg_hba.conf")
+    orders.admin(primary, "SELECT pg_reload_conf()")
+    _wait_check(world, "engine.access", "pass")
+
     with faults.filtered(world.lab, primary, f"ip daddr {ADDRESS} tcp dport 5432 reject with tcp reset"):
         seen = _wait_check(world, "engine.connection", "warning")
     expect(all("refused" in one["text"] for one in seen), f"the connection is refused: {seen}")
@@ -171,7 +192,7 @@ def test_replicated_dead_alerts(world):
         wait_until(lambda: any("500" in text for text in _alerts_missing(world)), DEADLINE_S, "a delivery fails")
         (folder / "answer").unlink()
         wait_until(lambda: not _alerts_missing(world), DEADLINE_S, "the alert is delivered")
-        unchecked = [item for item in _validate(world)["readiness"]["missing"] if item["code"] == "not-checked"]
+        unchecked = [item for item in validate(world)["readiness"]["missing"] if item["code"] == "not-checked"]
         expect(len(unchecked) == 1 and "db3" in unchecked[0]["text"], f"db3 is named once: {unchecked}")
         codes = [json.loads(line)["body"]["code"] for line in (folder / "taken").read_text().splitlines()]
         expect(codes.count("test") == 3, f"validate sends no test alert: {codes}")
@@ -192,6 +213,9 @@ def _open_account(world, server, address):
     expect(all("DROP USER ''@'10.9.%'" in one["text"] for one in seen), f"an anonymous account is reported: {seen}")
     orders.admin(primary, "DROP USER ''@'10.9.%'")
     _wait_check(world, "engine.access", "pass")
+    orders.admin(primary, "ALTER USER app ACCOUNT LOCK")
+    seen = _wait_check(world, "engine.access", "warning")
+    expect(all("admits no client" in one["text"] for one in seen), f"no account for clients is left: {seen}")
     _wrong_authority(world, primary)
 
 
