@@ -44,8 +44,8 @@ static const char *fix_for(MYSQL *client, const struct hf_connect_target *target
     if (!is_host_refused(client))
         return "";
     return target->local
-               ? "; the server lacks the account " HF_MARIADB_ACCOUNT ", which `holdfast restart "
-                 "INSTANCE` creates"
+               ? "; the server lacks the account " HF_MARIADB_ACCOUNT ", which Holdfast creates "
+                 "at the next start of the instance"
                : "; no account matches that host, so run CREATE USER holdfast_node@'HOST' "
                  "IDENTIFIED BY 'PASSWORD' ACCOUNT LOCK";
 }

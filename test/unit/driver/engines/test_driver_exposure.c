@@ -340,8 +340,8 @@ static void mariadb_without_name_resolution(void **state)
 
     /* A server that an earlier release started can lack that account. */
     (void)sql("DROP USER holdfast_local@'127.0.0.1'");
-    expect_connection(ADDRESS, NULL, HF_CONNECT_FAILED, "holdfast restart");
-    expect_connection(ADDRESS, "server.crt", HF_CONNECT_FAILED, "holdfast restart");
+    expect_connection(ADDRESS, NULL, HF_CONNECT_FAILED, "at the next start");
+    expect_connection(ADDRESS, "server.crt", HF_CONNECT_FAILED, "at the next start");
     mariadb_must_stop(&server);
     (void)mariadb_must_start(&server);
     expect_connection(ADDRESS, "server.crt", HF_CONNECT_REACHED, "");
