@@ -51,7 +51,7 @@
 #define FORCE_APPLY FORCE(APPLY_FAILS "or if ")
 #define START_FAILS                                                                                \
     "the database is not expected to start again, has data outside its shared disks, or needs "    \
-    "something that the target node lacks; "
+    "something that the target node lacks, such as a certificate that clients accept; "
 #define ANYWAY                                                                                     \
     {                                                                                              \
         "--anyway", NULL, NULL, "proceed even if " POOLER_FAILS "its clients may get errors"       \

@@ -7,8 +7,10 @@
  */
 #include "daemon/modules/certificates/certificates.h"
 
+#include <glob.h>
 #include <stdio.h>
 #include <string.h>
+#include <strings.h>
 #include <time.h>
 
 #include "base/cut.h"
@@ -31,7 +33,6 @@ struct server {
     uint64_t round;
     uint64_t checked_ms, next_ms; /* wall clock; next_ms is 0 if no check is planned */
     uint32_t policy;              /* checksum of the file as last written */
-    bool keeps;                   /* a driver may have written KEPT_FILE */
     bool untrusted;               /* as last told to the core */
     char name[HF_NAME_MAX];       /* of the instance that has such a file or a report, or "" */
 };
@@ -39,6 +40,7 @@ struct server {
 struct certificates {
     struct hf_host *host;
     struct hf_node_authority authority;
+    uint64_t swept; /* configuration version at the last remove_unused_copies */
     unsigned offer_in_s;
     bool was_member; /* at the previous tick */
     uint16_t used;   /* servers above this were never used */
@@ -59,13 +61,24 @@ static void write_policy(struct hf_host *host, struct server *server, const char
     server->policy = sum;
 }
 
-/* The file has a private key, so it must not outlast its use. */
-static void remove_kept(struct hf_host *host, struct server *server)
+/* Such a file has a private key, so it must not outlast its use. */
+static void remove_unused_copies(struct hf_host *host)
 {
-    char path[HF_PATH_MAX + sizeof(KEPT_FILE) + HF_NAME_MAX];
-    hf_cut(path, sizeof(path), KEPT_FILE, host->state_dir, server->name);
-    hf_host_persist(host, path, NULL, 0, NULL, NULL);
-    server->keeps = false;
+    const struct hf_spec *spec = &hf_core_state(host->core)->spec;
+    char pattern[HF_PATH_MAX + sizeof(KEPT_FILE)];
+    glob_t found = {0};
+    hf_cut(pattern, sizeof(pattern), KEPT_FILE, host->state_dir, "*");
+    size_t prefix = strcspn(pattern, "*");
+    (void)glob(pattern, 0, NULL, &found);
+    for (size_t k = 0; k < found.gl_pathc; k++) {
+        const char *rest = found.gl_pathv[k] + prefix;
+        char name[HF_NAME_MAX];
+        hf_cut(name, sizeof(name), "%.*s", (int)(strrchr(rest, '.') - rest), rest);
+        uint16_t i = hf_spec_find_instance(spec, name);
+        if (i == HF_INSTANCE_NONE || !hf_spec_tls(spec, &spec->instances[i])->certificate[0])
+            hf_host_persist(host, found.gl_pathv[k], NULL, 0, NULL, NULL);
+    }
+    globfree(&found);
 }
 
 static void forget(struct certificates *all, struct server *server)
@@ -84,8 +97,6 @@ static struct server *server_of(struct certificates *all, uint16_t i)
         return server;
     forget(all, server);
     write_policy(all->host, server, NULL);
-    if (server->keeps)
-        remove_kept(all->host, server);
     hf_cut(server->name, sizeof(server->name), "%s", name);
     return server;
 }
@@ -156,10 +167,8 @@ static void on_prepare(struct hf_host *host, const struct hf_action *action,
         hf_cut(tls->accepted.trusted, sizeof(tls->accepted.trusted), "%s",
                hf_json_text(accepted, "trusted"));
     }
-    if (tls->certificate[0]) {
+    if (tls->certificate[0])
         hf_cut(tls->kept, sizeof(tls->kept), KEPT_FILE, host->state_dir, own->name);
-        server_of(all, action->instance)->keeps = true;
-    }
     set_printed(tls, root, node);
     add_names(tls, root);
     add_names(tls, own);
@@ -263,9 +272,7 @@ static void tend(struct certificates *all, uint16_t i, bool new_authority)
     }
     if (hf_core_condition(host->core) != HF_CORE_MEMBER)
         return;
-    if (server_of(all, i)->keeps &&
-        !hf_spec_tls(&state->spec, &state->spec.instances[i])->certificate[0])
-        remove_kept(host, server);
+    server = server_of(all, i);
     if (i < state->instance_end && state->instances[i].owner == hf_core_self(host->core) &&
         state->instances[i].copy.role != HF_COPY_NONE) {
         update_member(all, i);
@@ -284,6 +291,10 @@ static void on_tick(struct hf_host *host)
     bool member = hf_core_condition(host->core) == HF_CORE_MEMBER;
     if (member)
         hf_tls_minimums_update(host, all->minimums, all->was_member);
+    if (member && all->swept != hf_core_state(host->core)->config_version) {
+        all->swept = hf_core_state(host->core)->config_version;
+        remove_unused_copies(host);
+    }
     all->was_member = member;
     for (uint16_t i = 0; i < all->used; i++)
         tend(all, i, new_authority);
@@ -421,6 +432,40 @@ static void on_warn(struct hf_host *host, json_t *warnings)
     }
 }
 
+/* Refuses a move if clients would reject every member that it could choose. */
+static bool on_intercept(struct hf_host *host, uint64_t connection, const json_t *json,
+                         const struct hf_control_request *request)
+{
+    const struct certificates *own = HF_STATE(host, certificates);
+    const struct hf_state *state = hf_core_state(host->core);
+    (void)json;
+    if (request->verb != HF_CONTROL_MOVE || request->force)
+        return false;
+    uint16_t i = hf_spec_find_instance(&state->spec, request->instance);
+    if (i == HF_INSTANCE_NONE || !hf_copy_is_replicated(state, i))
+        return false;
+    struct hf_tls_members all = hf_tls_members_of(host, own->minimums, i);
+    const char *bad = NULL;
+    for (unsigned k = 0; all.view.primary && k < all.view.count; k++) {
+        const char *node = node_of(state, all.members[k]);
+        if (all.view.reports[k] == all.view.primary ||
+            (request->node[0] && strcasecmp(request->node, node) != 0))
+            continue;
+        if (!hf_tls_is_untrusted(&all.view, all.view.reports[k], false))
+            return false;
+        bad = node;
+    }
+    if (bad)
+        hf_host_answer(
+            host, connection,
+            hf_control_errorf("certificate-rejected",
+                              "Fix the certificate first; `holdfast status` names the cause. With "
+                              "--force, clients that verify the server cannot connect.",
+                              "cannot move %s: clients reject the certificate on %s",
+                              request->instance, bad));
+    return bad != NULL;
+}
+
 static int on_open(struct hf_host *host)
 {
     struct certificates *all = HF_STATE(host, certificates);
@@ -448,6 +493,7 @@ const struct hf_module hf_certificates_module = {
     .tick = on_tick,
     .action = on_action,
     .prepare = on_prepare,
+    .intercept = on_intercept,
     .members = on_members,
     .message = on_message,
     .report = on_report,

@@ -183,6 +183,26 @@ static void publish_authority(const struct hf_driver_request *request,
                                                              .unique = temporary});
 }
 
+/* An intermediate or root certificate can expire before the server's own. */
+static void note_expiry(const char *authority, struct hf_driver_served *ret)
+{
+    hf_x509_list *all = hf_pem_certificates(authority);
+    uint64_t own_ms = ret->expires_ms;
+    for (int n = 0; ret->foreign && n < sk_X509_num(all); n++) {
+        const X509 *one = sk_X509_value(all, n);
+        if (hf_certificate_expiry_ms(one) >= ret->expires_ms)
+            continue;
+        ret->expires_ms = hf_certificate_expiry_ms(one);
+        ret->renew_ms = hf_certificate_warning_ms(one);
+    }
+    hf_x509_list_free(all);
+    if (ret->expires_ms == own_ms)
+        return;
+    char file[sizeof(ret->file)];
+    memcpy(file, ret->file, sizeof(file));
+    hf_cut(ret->file, sizeof(ret->file), "a CA of %s", file);
+}
+
 /* Replicas trust the cluster's authority and certificate.ca, but the strings name only one. */
 static void check_printed_authority(const struct hf_driver_request *request, const char *text,
                                     struct hf_driver_served *ret)
@@ -230,6 +250,7 @@ static void judge_served(const struct hf_driver_request *request, const char *te
                "network_name to a name that it has",
                request->tls.printed, name);
     check_printed_authority(request, text, ret);
+    note_expiry(path.data, ret);
 }
 
 void hf_tls_describe(const struct hf_driver_request *request, const char *path,

@@ -175,8 +175,11 @@ static bool covers(const struct files *files, const char *names)
 static bool is_valid(const struct files *files)
 {
     hf_x509_list *chain = hf_pem_certificates(files->server.data);
-    bool current =
-        sk_X509_num(chain) > 0 && hf_certificate_expiry_ms(sk_X509_value(chain, 0)) > hf_wall_ms();
+    int count =
+        files->authorities.length ? 1 : sk_X509_num(chain); /* or verification checks them */
+    bool current = sk_X509_num(chain) > 0;
+    for (int n = 0; current && n < count; n++)
+        current = hf_certificate_expiry_ms(sk_X509_value(chain, n)) > hf_wall_ms();
     hf_x509_list_free(chain);
     return current &&
            (!files->authorities.length ||
@@ -255,6 +258,18 @@ static bool is_repair(const struct hf_driver_tls *tls, const struct files *next,
            strcmp(issuer_of(kept).text, tls->accepted.issuer) != 0 && covers(next, tls->printed);
 }
 
+/* Whether a client that has only the root certificate can verify the server. */
+static bool is_complete(const struct files *files)
+{
+    struct hf_strbuf HF_STRBUF_CLEANUP path;
+    hf_strbuf_init(&path);
+    (void)hf_certificate_verify_text(files->server.data, files->authorities.data, &path);
+    const char *root = path.data;
+    for (const char *next = root; next && *next; next = strstr(next + 1, "-----BEGIN"))
+        root = next;
+    return !hf_certificate_verify_text(files->server.data, root, NULL);
+}
+
 static bool may_replace(const struct hf_driver_tls *tls, const struct files *next,
                         const struct files *kept, struct hf_error *error)
 {
@@ -265,6 +280,13 @@ static bool may_replace(const struct hf_driver_tls *tls, const struct files *nex
                      "certificate.ca %s lacks the authority of the certificate in use, which "
                      "clients trust; to change the authority, put both into that file",
                      tls->ca);
+        return false;
+    }
+    if (is_complete(kept) && !is_complete(next)) {
+        hf_error_set(
+            error,
+            "certificate.file %s lacks its intermediate certificate; append that to the file",
+            tls->certificate);
         return false;
     }
     return keeps_names(tls, next, kept, error);
@@ -299,7 +321,7 @@ void hf_tls_choose_files(const struct hf_driver_request *request, const char *pr
         return;
     }
     /* Release 0.3.0 kept no copy on the disk, and a full disk prevents one. */
-    if (!kept.server.length && strncmp(present, HF_TLS_COPIED, strlen(HF_TLS_COPIED)) == 0)
+    if (access(tls->kept, F_OK) < 0 && strncmp(present, HF_TLS_COPIED, strlen(HF_TLS_COPIED)) == 0)
         hf_strbuf_add(&kept.server, present);
     if (is_valid(&kept) && (!tls->needs_address || covers(&kept, tls->verified)))
         hf_strbuf_add(out, kept.server.data);

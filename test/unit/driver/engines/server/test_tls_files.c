@@ -1,4 +1,5 @@
 /* Which of the administrator's certificates a server gets. */
+#include <pwd.h>
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -10,6 +11,7 @@
 
 #include <cmocka.h>
 
+#include "base/clock.h"
 #include "base/cut.h"
 #include "base/durable_file.h"
 #include "driver/engines/server/tls_impl.h"
@@ -237,6 +239,65 @@ static void a_chain_that_servers_do_not_load_is_refused(void **state)
     expect_refused("SHA-1");
 }
 
+/* Returns the intermediate certificate, which `sent` adds to the server's file. */
+static X509 *issue_by_intermediate(const char *name, bool sent, long seconds_left)
+{
+    struct hf_certificate_order order = company;
+    order.common_name = "intermediate";
+    order.key = stranger.issuer_key;
+    X509 *intermediate = hf_certificate_create(&order);
+    assert_non_null(X509_gmtime_adj(X509_getm_notAfter(intermediate), seconds_left));
+    assert_true(X509_sign(intermediate, company.issuer_key, EVP_sha256()) > 0);
+    struct hf_certificate_order server = {.organization = "Company",
+                                          .common_name = name,
+                                          .names = NAMES,
+                                          .lifetime_ms = HF_DAY_MS,
+                                          .key = order.key,
+                                          .issuer = intermediate,
+                                          .issuer_key = order.key};
+    X509 *certificate = hf_certificate_create(&server);
+    put("server.crt", certificate, sent ? intermediate : NULL, NULL);
+    put("server.key", NULL, NULL, order.key);
+    X509_free(certificate);
+    return intermediate;
+}
+
+static void a_renewal_must_keep_its_intermediate(void **state)
+{
+    (void)state;
+    X509_free(issue_by_intermediate("first", true, 3600));
+    assert_string_equal(chosen(), "first");
+    assert_string_equal(error.text, "");
+    X509 *intermediate = issue_by_intermediate("second", false, 3600);
+    put("ca.crt", company.issuer, intermediate, NULL);
+    X509_free(intermediate);
+    expect_refused("lacks its intermediate");
+}
+
+static void an_intermediate_limits_the_validity(void **state)
+{
+    struct hf_strbuf HF_STRBUF_CLEANUP present;
+    struct hf_strbuf HF_STRBUF_CLEANUP text;
+    struct hf_driver_served served = {0};
+    (void)state;
+    hf_strbuf_init(&present);
+    hf_strbuf_init(&text);
+    X509_free(issue_by_intermediate("second", true, 3600));
+    hf_cut(request.engine.user, sizeof(request.engine.user), "%s", getpwuid(geteuid())->pw_name);
+    hf_cut(request.engine.data, sizeof(request.engine.data), "%s", directory);
+    hf_cut(request.instance, sizeof(request.instance), "no/instance");
+    hf_tls_describe(&request, "server.crt", &served);
+    assert_in_range(served.expires_ms, hf_wall_ms(), hf_wall_ms() + 3600000);
+    assert_string_equal(served.file, "a CA of server.crt");
+
+    X509_free(issue_by_intermediate("second", true, -1));
+    hf_strbuf_add(&present, HF_TLS_COPIED);
+    assert_int_equal(hf_pem_read_file("server.crt", &present), 0);
+    assert_int_equal(unlink("kept.pem"), 0);
+    hf_tls_choose_files(&request, present.data, &text, &error);
+    assert_int_equal(text.length, 0);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -248,6 +309,8 @@ int main(void)
         cmocka_unit_test_setup(a_new_member_needs_the_address_that_replicas_verify, begin),
         cmocka_unit_test_setup(wrong_first_files_are_reported_and_can_be_repaired, begin),
         cmocka_unit_test_setup(a_chain_that_servers_do_not_load_is_refused, begin),
+        cmocka_unit_test_setup(a_renewal_must_keep_its_intermediate, begin),
+        cmocka_unit_test_setup(an_intermediate_limits_the_validity, begin),
     };
     static const char *const files[] = {"server.crt", "server.key", "other.crt", "ca.crt",
                                         "kept.pem"};
