@@ -76,10 +76,7 @@ def _new_cluster_key(world, engine):
         wait_until(lambda: all(orders.presented(node, "-issuer") != issuer for node in orders.members()), DEADLINE_S,
                    "a new authority has issued the certificates")
     world.lab[replica].run("rm /etc/corosync/holdfast-chain.pem && sync -f /etc")
-    generation = orders.members()[replica]["generation"]
-    world.lab.reset(replica)
-    wait_until(lambda: orders.members()[replica]["generation"] > generation, DEADLINE_S, "the replica is restarted")
-    world.cluster.wait_members(3)
+    _reboot(world, orders, replica)
     orders.wait_verification("full")
     orders.run("move", "orders", replica, "--yes")
     for orders.ca in (old, world.cluster.fetch_ca(world.folder)):
