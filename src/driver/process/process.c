@@ -290,13 +290,23 @@ void hf_process_give_back(void)
     (void)prctl(PR_SET_PDEATHSIG, on_parent_death);
 }
 
-int hf_process_become(const struct hf_process_user *user)
+static int become(const struct hf_process_user *user, gid_t saved_gid)
 {
     int on_parent_death = parent_death_signal();
-    if (take_user(user, NO_GROUP) < 0)
+    if (take_user(user, saved_gid) < 0)
         return -errno;
     (void)prctl(PR_SET_PDEATHSIG, on_parent_death);
     return 0;
+}
+
+int hf_process_become(const struct hf_process_user *user)
+{
+    return become(user, user->gid);
+}
+
+int hf_process_become_with_secret(const struct hf_process_user *user)
+{
+    return become(user, NO_GROUP);
 }
 
 /* Linux lets no other process inspect one whose effective and real groups differ. */

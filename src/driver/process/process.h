@@ -79,7 +79,9 @@ void hf_process_be_ordinary(int oom_score_adj);
 int hf_process_borrow(const struct hf_process_user *user);
 void hf_process_give_back(void);
 int hf_process_become(const struct hf_process_user *user);
-/* An hf_child_spec.prepare for a program that gets a secret after hf_process_become. The user's
+/* The same, but it keeps a second group for hf_process_conceal. */
+int hf_process_become_with_secret(const struct hf_process_user *user);
+/* An hf_child_spec.prepare for a program that gets the secret. The user's
  * other processes can then read neither its memory nor its descriptors. */
 const char *hf_process_conceal(void *unused);
 

@@ -9,6 +9,7 @@
 
 #include "base/cut.h"
 #include "driver/process/process.h"
+#include "driver/ship/access.h"
 #include "driver/ship/repository.h"
 
 void hf_ship_init(struct hf_ship *ship, const json_t *order)
@@ -53,7 +54,9 @@ int hf_ship_become(struct hf_ship *ship)
             ship, "user %s does not exist on this node; install the database server", ship->user);
     if (ship->folder && ship->folder[0])
         hf_scratch_prepare(ship->user);
-    if (geteuid() != user.uid && (r = hf_process_become(&user)) < 0)
+    if (geteuid() != user.uid)
+        r = hf_access_encrypts() ? hf_process_become_with_secret(&user) : hf_process_become(&user);
+    if (r < 0)
         return hf_ship_fail(ship, "cannot switch to user %s: %s", ship->user, strerror(-r));
     if (clearenv() != 0 || chdir("/") < 0 || setenv("PATH", HF_PROCESS_PATH, 1) < 0 ||
         setenv("LANG", "C.UTF-8", 1) < 0 || setenv("HOME", user.home, 1) < 0 ||

@@ -179,7 +179,7 @@ static int decrypt_as_user(void *user, int fd)
                                      .write = hf_stream_write_fd,
                                      .target = &fd,
                                      .encrypted = true};
-    if (hf_process_become(user) == 0)
+    if (hf_ship_become(&(struct hf_ship){.user = ((struct hf_process_user *)user)->name}) == 0)
         (void)hf_stream_decode(&stream, &error);
     _exit(result); /* the leak checker cannot inspect this process either */
 }
