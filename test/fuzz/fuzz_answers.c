@@ -64,7 +64,8 @@ int fake_hf_rclone_run(const char *const *arguments, const json_t *names, struct
 {
     (void)arguments;
     (void)names;
-    hf_strbuf_add(out, instance.parts[RCLONE_LISTING].text);
+    if (out)
+        hf_strbuf_add(out, instance.parts[RCLONE_LISTING].text);
     return 0;
 }
 
