@@ -72,6 +72,9 @@ static void note(const struct hf_config_change *change, void *userdata)
     bool values = change->verb == HF_CONFIG_CHANGED;
     struct hf_strbuf HF_STRBUF_CLEANUP text;
     hf_strbuf_init(&text);
+    /* A host name equals its address, because `export` writes only the address. */
+    if (values && strcmp(change->key, "public") == 0 && change->effect == HF_EFFECT_NONE)
+        return;
     hf_config_change_text(change, &text);
     json_t *one = json_pack("{s:s, s:s, s:s, s:s?, s:s?, s:s?, s:s, s:s}", "entity",
                             hf_config_entity_word(change->entity), "name", change->name, "change",
