@@ -406,6 +406,8 @@ static int check_key(struct hf_verifier *v, const char *file, const char *key)
 int hf_verify_keys(struct hf_verifier *v, const json_t *base, const json_t *point)
 {
     const struct hf_shipper *shipper = hf_store_shipper(v->ship);
+    if (!shipper) /* a restore point can name any engine */
+        return 0;
     json_auto_t *names = base ? json_array() : hf_archive_names(v->ship, HF_ARCHIVE_LOG);
     int r = base ? check_key(v, hf_json_text(base, "path") + strlen(v->ship->home) + 1,
                              hf_json_text(base, "key"))
