@@ -58,7 +58,8 @@ static json_t *job(int (*work)(struct hf_ship *ship, json_t *data), json_t *data
 
 static int back_up(struct hf_ship *ship, json_t *data)
 {
-    return shipper->base(ship, at_home("base").text, data);
+    int r = shipper->base(ship, at_home("base").text, data);
+    return r < 0 ? r : hf_ship_write(data, at_home("base").text, HF_SHIP_BASE, true, &ship->error);
 }
 
 static int archive(struct hf_ship *ship, json_t *data)
