@@ -60,6 +60,7 @@ struct hf_group {
     struct hf_group_quorum statement; /* as last told */
     uint64_t statement_nodes;         /* the nodes of statement.ring, as libquorum told them */
     bool quorum_known;
+    bool votes_untold;              /* statement.votes has changed since the last callback */
     struct hf_group_ring recounted; /* the ring in which corosync.conf was read again */
     uint32_t recounted_votes;       /* and the votes in it then; 0 = it was not */
     uint64_t recount_ms;            /* of the loop: not again before */

@@ -25,6 +25,7 @@ static void quorum_stated(quorum_handle_t handle, uint32_t quorate, struct quoru
     group->statement_nodes = hf_group_node_set(nodes, count);
     group->statement.nodes = group->statement_nodes;
     group->quorum_known = true;
+    group->votes_untold = false;
     hf_group_cpg_cross_check(group);
     tell_quorum(group);
 }
@@ -34,15 +35,18 @@ static void votes_counted(votequorum_handle_t handle, uint64_t context, uint32_t
                           uint32_t count, votequorum_node_t nodes[])
 {
     (void)handle;
-    (void)quorate;
     struct hf_group *group = (struct hf_group *)(uintptr_t)context;
     uint32_t votes = 0;
     for (uint32_t i = 0; i < count; i++)
         votes += nodes[i].nodeid && nodes[i].state == VOTEQUORUM_NODESTATE_MEMBER;
-    if (votes == group->statement.votes)
+    if (votes == group->statement.votes && !group->votes_untold)
         return;
     group->statement.votes = votes;
-    tell_quorum(group);
+    /* The two libraries have separate connections. If this one is first with a loss of quorum, the
+     * new votes must not be reported with the old verdict. */
+    group->votes_untold = group->statement.quorate && !quorate;
+    if (!group->votes_untold)
+        tell_quorum(group);
 }
 
 static void votes_expected(votequorum_handle_t handle, uint64_t context, uint32_t expected)
