@@ -1,7 +1,8 @@
 """Release 0.3.0 creates a primary and a standby cluster. The regions are upgraded in turn while a client commits."""
 
 from support import rolling
-from support.world import expect
+from support.replicated import DEADLINE_S
+from support.world import expect, wait_until
 
 from .regions import _file_numbers, _mark
 from .regions_split import _promote
@@ -14,7 +15,8 @@ def _expect_replication(client, source, standby, table):
     primary, leader = source.wait_primary(), standby.wait_standby()
     client.wait_rows(30)
     _mark(source, primary, standby, table)
-    expect("sslmode=verify-full" in standby.sql(leader, "SHOW primary_conninfo"), "the leader verifies the primary")
+    shown = wait_until(lambda: standby.sql(leader, "SHOW primary_conninfo"), DEADLINE_S, "the leader has a source")
+    expect("sslmode=verify-full" in shown, f"the leader verifies the primary: {shown}")
 
 
 def _upgrade(world, upgrade, client, region):
