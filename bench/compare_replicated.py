@@ -16,7 +16,7 @@ import fault_table
 import lost_time
 import quiet
 from comparison import show_rows
-from contenders.replicated import Managed, Plain, Servers, WithHoldfast, WithPatroni
+from contenders.replicated import PATRONI, Managed, Plain, Servers, WithHoldfast, WithPatroni
 from support import database, patroni
 from support.evidence import kept
 from support.replicated import DEADLINE_S, YAML, ReplicatedWorld
@@ -129,8 +129,8 @@ def report(results: Results, path: str | None) -> None:
 def compare(args: argparse.Namespace, folder: str) -> int:
     """Returns the exit status. The order is reversed in every second round, to cancel a drift in host speed."""
     names, failed = args.only or list(CONTENDERS), False
-    if "patroni" in names and not patroni.is_installed():
-        raise SystemExit("Patroni or etcd is not installed; run make bench-compare STORAGE=replicated")
+    if "patroni" in names and not (patroni.is_installed() and PATRONI.exists()):
+        raise SystemExit("Patroni 4 or etcd is not installed; run make bench-compare STORAGE=replicated")
     if TABLE_KINDS.keys() & set(args.kind or ()):
         if not args.busy:
             quiet.wait(QUIET_S)

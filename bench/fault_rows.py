@@ -20,7 +20,7 @@ class Target(NamedTuple):
     servers: Servers
     lab: Lab
     primary: str
-    replicas: list[str]     # The first one is synchronous.
+    replicas: list[str]
 
 
 class Row(NamedTuple):

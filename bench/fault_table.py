@@ -1,6 +1,6 @@
 """Applies each fault of fault_rows.py to all contenders at once, and prints their outages as a Markdown table.
 
-Each contender has three nodes of one lab. Progress goes to standard error. docs/performance.md has the method.
+Each contender has three nodes of one lab. Progress goes to standard error. README.md has the method.
 """
 
 import argparse
@@ -9,7 +9,7 @@ import math
 import os
 import sys
 import time
-from collections.abc import Callable
+from collections.abc import Callable, Iterable
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack, redirect_stdout, suppress
 from pathlib import Path
@@ -194,11 +194,15 @@ def line(kind: str, runs: dict[str, list[Cell]]) -> str:
     return f"| {' | '.join(columns)} |"
 
 
+def in_order(kinds: Iterable[str]) -> list[str]:
+    groups = ["No fault", "Primary", "Replica", "All nodes", "Manager", "Cluster layer"]
+    return sorted(kinds, key=lambda kind: groups.index(ROWS[kind].title.partition(":")[0]))
+
+
 def show(names: list[str], results: Results) -> None:
     print(f"| Outage (s) | {' | '.join(HEADINGS[name] for name in names)} | Lost rows | Holdfast is worse than |")
     print(f"|-|{'-:|' * (len(names) + 1)}-|")
-    groups = ["No fault", "Primary", "Replica", "All nodes", "Manager", "Cluster layer"]
-    for kind in sorted(results, key=lambda kind: groups.index(ROWS[kind].title.partition(":")[0])):
+    for kind in in_order(results):
         print(line(kind, results[kind]))
 
 

@@ -14,6 +14,7 @@ Failure: DeadlineMissed says what did not come true; CommandFailed what a comman
 
 from dataclasses import dataclass
 
+from . import tls
 from measure import measure
 from support import database
 from support.marks import ID
@@ -62,9 +63,13 @@ class Contender:
     def __init__(self, lab, instance):
         self.lab, self.instance = lab, instance
 
-    def prepare_disk(self):
+    def prepare_disk(self, certificates=False):
+        """With `certificates`, PostgreSQL offers TLS, as it does under Holdfast."""
         i, node = self.instance, self.lab["db1"]
-        database.prepare(node, self.lab.device(i.lun), i.mount, settings=i.settings)
+        if certificates:
+            tls.install(self.lab, "postgres")
+        database.prepare(node, self.lab.device(i.lun), i.mount,
+                         settings=i.settings + tls.POSTGRESQL_LINES * certificates)
         if i.engine == "mariadb":
             node.run(f"mount {self.lab.device(i.lun)} {i.mount} && rm -r {i.data}")
             self.install_mariadb()

@@ -7,6 +7,7 @@ from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager
 from pathlib import Path
 
+from . import tls
 from holdfast_lab import native, wait_until
 from mysql_clients import create_tables, query
 from support.adoption import add_mariadb_user
@@ -118,7 +119,8 @@ class Rival(Servers):
     def configure(self, node: str, program: str, options: dict[str, str]) -> None:
         options = SETTINGS | DURABILITY | {
             "datadir": DATA, "socket": SOCKET, "server_id": str(self.nodes.index(node) + 1), "log_bin": "binlog",
-            "relay_log": "relay", "binlog_format": "ROW", "log_error": "/var/log/holdfast/server.log"} | options
+            "relay_log": "relay", "binlog_format": "ROW", "log_error": "/var/log/holdfast/server.log",
+            "ssl_ca": tls.CA, "ssl_cert": tls.CERTIFICATE, "ssl_key": tls.KEY} | options
         lines = "".join(f"{name} = {value}\n" for name, value in options.items())
         self.lab[node].put(f"[mysqld]\n{lines}", "/etc/server.cnf")
         self.lab[node].put(START.format(program=program), "/root/start-server", 0o755)
@@ -154,6 +156,7 @@ class GroupReplication(Rival):
             "group_replication_group_name": GROUP,
             "group_replication_local_address": f"{self.lab[node].address()}:33061",
             "group_replication_group_seeds": ",".join(f"{one.address()}:33061" for one in self.lab.nodes),
+            "group_replication_ssl_mode": "VERIFY_CA", "group_replication_recovery_use_ssl": "ON",
             "group_replication_start_on_boot": "OFF", "group_replication_member_expel_timeout": "0"})
         self.lab[node].run([program, "--no-defaults", "--initialize-insecure", "--user=mysql", f"--datadir={DATA}"],
                            timeout=DEADLINE_S)
@@ -162,6 +165,7 @@ class GroupReplication(Rival):
 
     def start(self) -> None:
         add_mariadb_user(self.world)
+        tls.install(self.lab, "mysql")
         self.each(self._create)
         first, *others = self.nodes
         self.admin(first, f"SET GLOBAL group_replication_bootstrap_group = ON; {self.JOIN}; "
@@ -200,7 +204,8 @@ class Galera(Rival):
             "log_slave_updates": "ON", "innodb_autoinc_lock_mode": "2", "wsrep_on": "ON",
             "wsrep_provider": "/usr/lib/galera/libgalera_smm.so", "wsrep_cluster_address": f"gcomm://{peers}",
             "wsrep_node_address": self.lab[node].address(), "wsrep_start_position": f"{GROUP}:0",
-            "wsrep_provider_options": f'"{self.provider_options}"'})
+            "wsrep_provider_options": f'"socket.ssl_ca={tls.CA}; socket.ssl_cert={tls.CERTIFICATE}; '
+                                      f'socket.ssl_key={tls.KEY}; {self.provider_options}"'})
         self.lab[node].run(f"mariadb-install-db --no-defaults --user=mysql --datadir={DATA} --skip-test-db",
                            timeout=DEADLINE_S)
         ids = {one: f"{number:08}{GROUP[8:]}" for number, one in enumerate(self.nodes, 1)}
@@ -212,6 +217,7 @@ class Galera(Rival):
 
     def start(self) -> None:
         add_mariadb_user(self.world)
+        tls.install(self.lab, "mysql")
         self.each(self._create)
         self.each(self.start_server)
         self.create_database()

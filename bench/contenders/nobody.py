@@ -21,7 +21,7 @@ class Nobody(Contender):
         self.floor = None
 
     def set_up(self):
-        self.prepare_disk()
+        self.prepare_disk(certificates=True)
         corosync.start(self.lab.nodes, TOKEN_MS)
         instance = {**asdict(self.instance), "device": self.lab.device(self.instance.lun)}
         self.floor = Floor(self.lab, instance, None)

@@ -91,7 +91,7 @@ class Pacemaker(Contender):
         self.timing = timing
 
     def set_up(self):
-        self.prepare_disk()
+        self.prepare_disk(certificates=True)
         for node in self.lab.nodes:
             node.put("exec /usr/sbin/pacemakerd\nafter corosync\n", "/etc/lab/services/pacemaker")
             node.run(FOLDERS)

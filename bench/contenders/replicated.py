@@ -1,15 +1,19 @@
 """Three ways to run a PostgreSQL primary with two replicas on local directories."""
 
 from abc import ABC, abstractmethod
+from pathlib import Path
 from subprocess import CalledProcessError
+from typing import Any
 
+from . import tls
 from support import database
 from support.patroni import DYNAMIC, Patroni
 from support.replicated import DATA, DEADLINE_S, Replicated, ReplicatedWorld
 from holdfast_lab import wait_until
 
-STREAMING = ("SELECT client_addr, sync_state IN ('sync', 'quorum') FROM pg_stat_replication WHERE state = 'streaming' "
-             "ORDER BY 2 DESC, 1")
+PATRONI = Path("/var/cache/holdfast-engines/patroni-4/bin/patroni")
+STREAMING = ("SELECT client_addr FROM pg_stat_replication JOIN pg_stat_ssl USING (pid) "
+             "WHERE state = 'streaming' AND sync_state IN ('sync', 'quorum') AND ssl ORDER BY 1")
 # Commands inherit the lab node's raised priority, but Holdfast starts PostgreSQL at nice 0.
 POSTGRES = f"nice -n $((0 - $(nice))) setpriv --reuid=postgres --regid=postgres --init-groups {database.BIN}"
 START = f"#!/bin/sh\ncd /\nrm -f {DATA}/postmaster.pid\nexec {POSTGRES}/postgres -D {DATA}\n"
@@ -22,7 +26,6 @@ class Servers(ABC):
     manager = ""            # the name of both the service and its process
     layer = ""              # likewise, for the service that provides the quorum
     layer_traffic: tuple[str, ...] = ()     # nftables matches
-    synchronous = 2
 
     def __init__(self, world: ReplicatedWorld) -> None:
         self.world, self.lab = world, world.lab
@@ -36,13 +39,12 @@ class Servers(ABC):
         """Waits until the cluster manager considers all members healthy."""
 
     def replicas(self, primary: str) -> list[str]:
-        """Their nodes, synchronous ones first. Empty unless both stream and enough are synchronous."""
+        """Their nodes. Empty unless both are synchronous and stream over TLS."""
         try:
-            lines = database.sql(self.lab, self.lab[primary].address(), STREAMING, connect_s=2).split()
+            streams = database.sql(self.lab, self.lab[primary].address(), STREAMING, connect_s=2).split()
         except RuntimeError:
             return []
-        streams = dict(line.split("|") for line in lines)
-        if len(streams) < 2 or list(streams.values()).count("t") < self.synchronous:
+        if len(streams) < 2:
             return []
         return [node.name for address in streams for node in self.lab.nodes if node.address() == address]
 
@@ -89,12 +91,19 @@ class UnlimitedHoldfast(WithHoldfast):
         world.yaml += "quarantine: {failures: 0}\n"
 
 
+def with_parameters(dynamic: dict[str, Any], more: dict[str, str]) -> dict[str, Any]:
+    return dynamic | {"postgresql": dynamic["postgresql"] | {"parameters": dynamic["postgresql"]["parameters"] | more}}
+
+
 class WithPatroni(Managed):
+    """Commits wait for either replica, as with Holdfast's default."""
+
     manager, layer, layer_traffic = "patroni", "etcd", ("tcp dport 2380", "tcp sport 2380")
-    dynamic, dcs = DYNAMIC, "etcd3"
+    dynamic = with_parameters(DYNAMIC, tls.POSTGRESQL) | {"synchronous_mode": "quorum", "synchronous_node_count": 1}
 
     def start(self) -> None:
-        self.patroni = Patroni(self.lab, dynamic=self.dynamic, dcs=self.dcs)
+        tls.install(self.lab, "postgres")
+        self.patroni = Patroni(self.lab, dynamic=self.dynamic, program=str(PATRONI), replication=tls.LIBPQ)
         self.patroni.start()
 
     def primary(self, deadline_s: float) -> str:
@@ -116,14 +125,8 @@ class WithPatroni(Managed):
 
 
 class TunedPatroni(WithPatroni):
-    """Patroni 3 has no quorum commit. One synchronous standby gives the same durability as ANY 1."""
-
-    synchronous = 1
-    # With etcd's v3 API, a Patroni 3.0.2 leader that resumes after a hang can overwrite its successor's key.
-    dcs = "etcd"
-    dynamic = DYNAMIC | {
-        "failsafe_mode": True, "synchronous_node_count": 1, "primary_start_timeout": 0, "primary_stop_timeout": 3,
-        "postgresql": DYNAMIC["postgresql"] | {"parameters": DYNAMIC["postgresql"]["parameters"] | TUNING}}
+    dynamic = with_parameters(WithPatroni.dynamic, TUNING) | {
+        "failsafe_mode": True, "primary_start_timeout": 0, "primary_stop_timeout": 3}
 
 
 class Plain(Servers):
@@ -133,7 +136,9 @@ class Plain(Servers):
 
     def start(self) -> None:
         first, *others = self.lab.nodes
-        database.unpack(first, DATA, settings=database.SETTINGS + self.more + (
+        tls.install(self.lab, "postgres")
+        verified = " ".join(f"{name}={value}" for name, value in tls.LIBPQ.items())
+        database.unpack(first, DATA, settings=database.SETTINGS + tls.POSTGRESQL_LINES + self.more + (
             "listen_addresses = '*'\nunix_socket_directories = ''\nwal_log_hints = on\n"
             f"synchronous_standby_names = 'ANY 1 ({', '.join(node.name for node in others)})'\n"))
         first.run(f"echo 'host replication postgres 10.77.0.0/24 trust' >> {DATA}/pg_hba.conf; sync -f {DATA}")
@@ -142,7 +147,7 @@ class Plain(Servers):
                 wait_until(lambda: first.run(f"{database.BIN}/pg_isready -h {first.address()}", check=False).rc == 0,
                            DEADLINE_S, "the primary accepts connections")
                 node.run(f"{POSTGRES}/pg_basebackup -D {DATA} -R -c fast -C -S {node.name} "
-                         f"-d 'host={first.address()} user=postgres application_name={node.name}'", cwd="/")
+                         f"-d 'host={first.address()} user=postgres application_name={node.name} {verified}'", cwd="/")
             node.put(START, "/root/start-plain", 0o755)
             node.put("exec /root/start-plain\n", "/etc/lab/services/plain")
             node.run(["systemctl", "enable", "--now", "plain"])

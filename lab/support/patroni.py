@@ -17,10 +17,10 @@ DYNAMIC: dict[str, Any] = {
                    "pg_hba": ["local all all peer", TRUST, "host replication replicator 10.77.0.0/24 scram-sha-256"]},
 }
 # Leaving the service's control group has the effect of KillMode=process in Debian's unit.
-START = f"""mkdir -p /sys/fs/cgroup/patroni && echo 0 > /sys/fs/cgroup/patroni/cgroup.procs
+START = """mkdir -p /sys/fs/cgroup/patroni && echo 0 > /sys/fs/cgroup/patroni/cgroup.procs
 install -d -o postgres /run/postgresql
-cd {HOME}
-exec setpriv --reuid=postgres --regid=postgres --init-groups --reset-env patroni {CONFIG}
+cd {home}
+exec setpriv --reuid=postgres --regid=postgres --init-groups --reset-env {program} {config}
 """
 
 
@@ -32,21 +32,24 @@ class Patroni:
     """With debian_layout, pg_createcluster creates the members, and their configuration is in /etc/postgresql."""
 
     def __init__(self, lab: Lab, debian_layout: bool = False, dynamic: dict[str, Any] | None = None,
-                 dcs: str = "etcd3") -> None:
-        self.lab, self.debian_layout, self.dynamic, self.dcs = lab, debian_layout, dynamic or DYNAMIC, dcs
+                 program: str = "patroni", replication: dict[str, str] | None = None) -> None:
+        """`replication` has further connection parameters of the replicas."""
+        self.lab, self.debian_layout, self.dynamic = lab, debian_layout, dynamic or DYNAMIC
+        self.program, self.replication = program, replication or {}
 
     def _config(self, name: str, address: str) -> dict[str, Any]:
         config: dict[str, Any] = {
             "scope": f"{database.VERSION}-orders", "name": name,
             # Each member uses only its local etcd, so it never waits for the one on a failed node.
-            self.dcs: {"hosts": [f"{address}:2379"], "use_proxies": True},
+            "etcd3": {"hosts": [f"{address}:2379"], "use_proxies": True},
             "restapi": {"listen": f"{address}:8008", "connect_address": f"{address}:8008"},
             "watchdog": {"mode": "off"},
             "bootstrap": {"dcs": self.dynamic, "initdb": ["no-sync"]},
             "postgresql": {"listen": f"{address}:5432", "connect_address": f"{address}:5432", "data_dir": DATA,
                            "bin_dir": database.BIN, "basebackup": {"checkpoint": "fast"}, "use_unix_socket": True,
                            "authentication": {"superuser": {"username": "postgres"},
-                                              "replication": {"username": "replicator", "password": "lab"}}},
+                                              "replication": {"username": "replicator", "password": "lab",
+                                                              **self.replication}}},
         }
         if self.debian_layout:
             # Debian's clone script does not request a fast checkpoint.
@@ -70,12 +73,11 @@ class Patroni:
             url = f"http://{node.address()}"
             self._start_service(node.name, "etcd", (
                 f"exec etcd --name {node.name} --data-dir /srv/etcd --initial-cluster {peers} --pre-vote "
-                f"{'--enable-v2 ' if self.dcs == 'etcd' else ''}"
                 f"--listen-peer-urls {url}:2380 --initial-advertise-peer-urls {url}:2380 "
                 f"--listen-client-urls {url}:2379 --advertise-client-urls {url}:2379"))
         for node in self.lab.nodes:
             node.put(json.dumps(self._config(node.name, node.address())), CONFIG)
-            self._start_service(node.name, "patroni", START)
+            self._start_service(node.name, "patroni", START.format(home=HOME, program=self.program, config=CONFIG))
             wait_until(lambda: "leader" in self._roles().values(), DEADLINE_S, "a Patroni leader")
         self.wait_healthy()
 
@@ -89,11 +91,11 @@ class Patroni:
                 if member.get("state") in ("running", "streaming")}
 
     def wait_healthy(self, deadline_s: float = DEADLINE_S) -> str:
-        """Waits for a leader with all its synchronous standbys, and returns its node."""
+        """Waits for a leader whose standbys are all synchronous, and returns its node."""
         def healthy() -> str | None:
             roles = self._roles()
-            complete = (len(roles) == len(self.lab.nodes)
-                        and list(roles.values()).count("sync_standby") == self.dynamic["synchronous_node_count"])
+            complete = sum(role in ("leader", "sync_standby", "quorum_standby")
+                           for role in roles.values()) == len(self.lab.nodes)
             return next((node for node, role in roles.items() if role == "leader" and complete), None)
         return str(wait_until(healthy, deadline_s, "a Patroni leader with its synchronous standbys"))
 
