@@ -20,6 +20,7 @@
 # make soak           combine random faults and workloads; ENGINE=mariadb|mysql ROUNDS=150 SEED=N JSON=FILE
 # make soak-array     inject random faults into nodes with an iSCSI array; FAULTS=200 SEED=N JSON=FILE
 # make sim            run the simulator; SEEDS=100000 FIRST=1
+# make age            run one cluster for two hours and check that nothing grows; ENGINE=mariadb MINUTES=120
 # make swarm          a long simulator run, optimised for this processor; SEEDS=2000000 FIRST=1
 # make swarm-copies   the same for replicas, plus every order of three faults; SEEDS=1000000 FIRST=0
 # make fuzz           run each fuzzer for T=60 seconds
@@ -95,7 +96,7 @@ check:
 	@tools/install-javascript
 	@HOLDFAST_BUILD=$(DIR)/check tools/check $(CHECK_OPTIONS) $(CHECK)
 
-.PHONY: lint search bench-soak bench-sizes
+.PHONY: lint search age bench-soak bench-sizes
 lint:
 	@tools/install-packages $(LAB_PACKAGES) lint
 	@tools/install-javascript
@@ -138,6 +139,9 @@ soak: stage
 	@$(IN_LAB) drill/soak --storage $(STORAGE) --keep-going $(ENGINE:%=--engine %) $(ROUNDS:%=--rounds %) \
 		$(if $(SEED),--seed $(SEED)) $(if $(JSON),--json $(JSON)) $(ARGS)
 
+age: stage
+	@$(IN_LAB) drill/age $(ENGINE:%=--engine %) $(MINUTES:%=--minutes %) $(ARGS)
+
 soak-array: lab
 	@$(IN_LAB) drill/soak-array --faults $(or $(FAULTS),200) \
 		$(if $(SEED),--seed $(SEED)) $(if $(JSON),--json $(JSON)) $(ARGS)
@@ -159,7 +163,7 @@ bench-lvm bench-multipath bench-copies bench-web: lab
 	@$(IN_LAB) bench/$(@:bench-%=%) $(ARGS)
 
 bench-compare: stage
-	@tools/install-packages $(if $(REPLICATED),patroni,pacemaker)
+	@$(if $(REPLICATED),tools/install-engine patroni-4,tools/install-packages pacemaker)
 	@$(IN_LAB) bench/compare --storage $(STORAGE) $(ARGS)
 
 bench-mysql: stage

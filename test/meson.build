@@ -504,6 +504,7 @@ test('soak_judge', python, args: files('drill/test_soak_judge.py'), timeout: 300
 test('soak_plan', python, args: files('drill/test_soak_plan.py'), timeout: 300)
 test('soak_data', python, args: files('drill/test_soak_data.py'), timeout: 300)
 test('soak_tls', python, args: files('drill/test_soak_tls.py'), timeout: 300)
+test('ageing', python, args: files('drill/test_ageing.py'), timeout: 60)
 test('soak_regions', python, args: files('drill/test_soak_regions.py'), timeout: 300)
 
 test('transcript', python, args: files('guide/test_transcript.py'), timeout: 60)

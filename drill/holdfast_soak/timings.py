@@ -55,10 +55,14 @@ class Timings:
     default_limits: bool = False        # quarantine, and the limits on restarts and failovers
     health_timeout_s: int = 10          # on shared disks
     stop_timeout_s: int = 15            # the same
+    certificate_lifetime: str = ""      # empty for the default
 
     @property
     def yaml(self) -> str:
-        return TOLERANT if self.tolerant else ""
+        text = TOLERANT if self.tolerant else ""
+        if self.certificate_lifetime:
+            text = f"timings: {{certificate_lifetime: {self.certificate_lifetime}, {text.partition('{')[2] or '}'}\n"
+        return text
 
     @property
     def membership_s(self) -> float:
