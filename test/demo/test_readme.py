@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""That README.md cannot say of the demo what it does not print: how `demo/run --check` compares."""
+"""That the manual cannot say of the demo what it does not print: how `demo/run --check` compares."""
 
 import re
 import sys
@@ -13,7 +13,7 @@ sys.path[:0] = [str(REPOSITORY / "lab")]
 from support.transcript import first_difference, fits, printed, reprinted, steps_sorted  # noqa: E402
 
 NAME = "demo output"
-README = (REPOSITORY / "README.md").read_text(encoding="utf-8")
+README = (REPOSITORY / "docs/tutorial/lab.md").read_text(encoding="utf-8")
 PAGE = printed(README, NAME)
 SHOWN = [line for line in PAGE if line != "..."]
 STORY = ["[  0.0 s] Three nodes", "  db1 is up after 2.2 s", "", *SHOWN, "  main on db2 went on", "", "[ 9.1 s] end"]
