@@ -1,4 +1,4 @@
-"""Runs the commands of migrate-from-patroni.md against a real Patroni cluster while clients write."""
+"""Runs the Patroni commands of migrate.md against a real Patroni cluster while clients write."""
 
 import re
 import time
@@ -10,12 +10,13 @@ from support.world import expect, wait_until
 from support.writers import TABLE, Writers
 
 CLUSTER = "replicated"
-PAGE = REPOSITORY / "docs/how-to/migrate-from-patroni.md"
+PAGE = REPOSITORY / "docs/how-to/migrate.md"
 OLD_SLOTS = "SELECT count(*) FROM pg_replication_slots WHERE slot_name IN ('db1', 'db2', 'db3')"
 
 
 def _commands(world):
-    text = re.sub(r"(?m)^    ", "", PAGE.read_text(encoding="utf-8"))
+    section = PAGE.read_text(encoding="utf-8").split("\n## Migrate from Patroni\n")[1].split("\n## ")[0]
+    text = re.sub(r"(?m)^    ", "", section)
     timings = "".join(re.findall(r"(?m)^timings:.*\n", world.yaml))
     text = text.replace("cluster: prod", f"{timings}cluster: {world.cluster.name}")
     return transcript.steps(text.replace("postgresql/15", f"postgresql/{database.VERSION}"))
