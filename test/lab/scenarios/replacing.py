@@ -10,7 +10,7 @@ from support.world import INSTANCES, expect, wait_until
 from .free_disk import _documented as cleared
 
 PAGE = Path(__file__).resolve().parents[3] / "docs/how-to/restore.md"
-GROW_PAGE = PAGE.with_name("grow-storage.md")
+GROW_PAGE = PAGE.with_name("storage-layouts.md")
 COUNTED_S = 60
 
 
