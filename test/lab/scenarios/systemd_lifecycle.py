@@ -142,7 +142,7 @@ def test_systemd_purge(world):
     for name in HOME:
         world.cluster.run("db1", "offline", name)
     world.mixed = True      # the cluster cannot be restored
-    disable, purge = (command.text for command in manual.commands("uninstall.md", "Steps", {})[1:3])
+    disable, purge = (command.text for command in manual.commands("install.md", "Uninstall", {})[1:3])
     world.on_all(disable)
     world.shell("db1", f"{purge} -y")
     world.shell("db2", "dpkg --purge holdfast")
