@@ -230,7 +230,8 @@ class Shipped(unittest.TestCase):
     def test_every_warning_code_has_a_severity(self):
         """tools/docs-checks compares the page with the sources."""
         table = re.findall(r'HF_WARNING\(\w+, "([a-z-]+)"', (SOURCE / "src/base/warnings.def").read_text())
-        page = (SOURCE / "docs/reference/warnings.md").read_text().split("## Codes used only in alerts")[0]
+        page = (SOURCE / "docs/reference/codes.md").read_text()
+        page = page.split("\n## Warning codes\n")[1].split("\n### Codes used only in alerts\n")[0]
         self.assertCountEqual(table, re.findall(r"`([a-z-]+)`", "".join(re.findall(r"^\|[^|]*", page, re.M))))
 
     def test_a_drained_node_may_be_down(self):
