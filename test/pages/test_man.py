@@ -140,7 +140,7 @@ class Verbs(unittest.TestCase):
             self.assertIn(" ".join(["EXAMPLES", *examples.split()]), shown(f"holdfast-{name}.1"))
 
     def test_force_lists_the_same_checks_as_the_manual(self):
-        manual = (Path(__file__).resolve().parents[2] / "docs/reference/command-line.md").read_text()
+        manual = (Path(__file__).resolve().parents[2] / "docs/how-to/automate.md").read_text()
         above = re.search(r"## Confirmation of risky changes\n\n(.*)", manual)[1]
         rows = re.findall(r"(?m)^\| `--force` \| (.*) \| (.*) \|$", manual.replace("Those listed above", above))
         helps = {verb["name"]: option["text"] for verb in TABLES["verbs"] for option in verb["options"]

@@ -6,15 +6,16 @@ from pathlib import Path
 from support.forced import join_as_new, wait_fenced, wait_no_quorum
 from support.world import INSTANCES, expect, wait_until
 
-PAGE = Path(__file__).resolve().parents[3] / "docs/how-to/force-quorum.md"
+PAGE = Path(__file__).resolve().parents[3] / "docs/how-to/retained-data.md"
 CLUSTER = "forced"
 LOST = ("db1", "db2")
 WAIT_S = 120
 
 
 def _documented():
-    section = PAGE.read_text(encoding="utf-8").split("## Steps", 1)[1].split("\n## ", 1)[0]
-    return [line[5:].split("  #")[0].strip() for line in section.splitlines() if line.startswith("db3# ")]
+    section = PAGE.read_text(encoding="utf-8").split("\n## Force quorum\n", 1)[1].split("\n##", 1)[0]
+    lines = map(str.lstrip, section.splitlines())
+    return [line[5:].split("  #")[0].strip() for line in lines if line.startswith("db3# ")]
 
 
 def _keys(world):

@@ -21,7 +21,7 @@ PG_CTL = f"runuser -u postgres -- {database.BIN}/pg_ctl -D {DATA}"
 
 
 def _documented(title, node):
-    section = PAGE.read_text(encoding="utf-8").split(f"## {title}\n")[1].split("\n## ")[0]
+    section = PAGE.read_text(encoding="utf-8").split(f"## {title}\n")[1].split("\n##")[0]
     return [line.replace("/usr/lib/postgresql/15/bin", database.BIN).replace("/var/lib/mysql/orders", DATA)
             .replace("@db2", f"@{node}") for line in re.findall(r"db2# (.*)", section)]
 

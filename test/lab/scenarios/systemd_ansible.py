@@ -21,7 +21,7 @@ TOKEN = re.compile(r"hf1-\w+-\w+-")
 
 
 def _write_project(directory, files=("inventory", "site.yml")):
-    page = (REPOSITORY / "docs/how-to/ansible.md").read_text(encoding="utf-8")
+    page = (REPOSITORY / "docs/how-to/automate.md").read_text(encoding="utf-8")
     for name, block in zip(files, re.findall(r"```(?:ini|jinja)\n(.*?) *```", page, re.DOTALL)):
         (directory / name).parent.mkdir(exist_ok=True)
         (directory / name).write_text(textwrap.dedent(block))
