@@ -168,7 +168,7 @@ class Case(unittest.TestCase):
 
     def follow_manual(self, heading, **values):
         """Runs the commands below a heading of the guide, and returns the directory that they filled."""
-        page = (SOURCE / "docs/how-to/restore-without-holdfast.md").read_text()
+        page = (SOURCE / "docs/how-to/restore.md").read_text()
         steps = [re.search(rf"## {part}\n.*?```sh\n(.*?)```", page, re.DOTALL)[1] for part in ("Download", heading)]
         work = ROOT / "manual"
         work.mkdir()

@@ -485,7 +485,7 @@ class DirectoryPostgres(Postgresql, Case):
         base = self.back_up()
         log = self.commit()
         self.job("configuration", text="cluster: demo\n")
-        page = (SOURCE / "docs/how-to/restore-without-holdfast.md").read_text()
+        page = (SOURCE / "docs/how-to/restore.md").read_text()
         function, downloaded, saved = re.findall(r"```sh\n(.*?)```", page.partition("## Check auth")[2], re.DOTALL)[:3]
         (work := ROOT / "manual").mkdir()
         shutil.copy(KEY, work)

@@ -320,7 +320,7 @@ class Guarded(unittest.TestCase):
         self.assertEqual((done.returncode, done.stdout[:18]), (7, "/mnt/guard.yaml:9:"))
 
     def test_the_examples_are_sound(self):
-        pages = [(ROOT / page).read_text() for page in ("docs/how-to/host-guard.md", "pages/prose/holdfast-guard.txt")]
+        pages = [(ROOT / page).read_text() for page in ("docs/how-to/connect.md", "pages/prose/holdfast-guard.txt")]
         for text in [(ROOT / "examples/guard/bts-host.yaml").read_text(),
                      *(re.search(r"(?ms)^    cluster: .*?\n\n", page)[0] for page in pages)]:
             self.host.put("guard.yaml", text)

@@ -51,7 +51,7 @@ def _back_up(life):
 
 def _restore_without_holdfast(life, target):
     """Returns the number of rows."""
-    page = (REPOSITORY / "docs/how-to/restore-without-holdfast.md").read_text()
+    page = (REPOSITORY / "docs/how-to/restore.md").read_text()
     steps = "".join(re.search(rf"## {part}\n.*?```sh\n(.*?)```", page, re.DOTALL)[1] for part in ("Download", "MySQL"))
     script = (f"cd {MANUAL}; export TZ=UTC PATH={life.instance.bindir}:$PATH; REPO={FOLDER}/demo/orders; "
               f"TARGET='{target[:19]}'\n{steps.replace('age -d -i backup.key', 'cat')}"

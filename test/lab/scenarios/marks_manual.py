@@ -52,7 +52,7 @@ def test_restore_guide(world):
     _type(pair, *_section(pair, "Restore to a scratch directory"))
     world.cluster.run(NODE, "restore", "--to", time, "--into", "/srv/spare/pitr", timeout=SERVED_S)
 
-    rename, copy = _section(pair, "Restore production")[:2]
+    rename, copy = _section(pair, "Restore manually on shared disks")[:2]
     _replace_files(pair, rename, manual.Command(copy.text.replace("/try/", "/pitr/"), []))
     _expect_rows(pair, "1001", "restored")
     _replace_files(pair, manual.Command(f"cd /srv/{pair.name}; mv data data.restored; mv data.old data", []))
@@ -92,7 +92,7 @@ def test_mariadb_archive_survives_restores(world):
     commit_and_mark(1)
     commit_and_mark(2)
     world.cluster.run("db2", "restore", "--to", "point1", "--into", "/srv/spare/try")
-    rename, copy = _section(pair, "Restore production")[:2]
+    rename, copy = _section(pair, "Restore manually on shared disks")[:2]
     _replace_files(pair, rename, copy)
     expect(pair.sql(SUMS) == points["point1"], "the instance has the restored data")
     expect(pair.archive.warnings("data-older"), "status says that the data is older")

@@ -184,7 +184,7 @@ def test_replicated_backups_across_a_failover(world):
         found = [(one["name"], one["answers"][0]["rows"]) for one in report["instances"]]
         expect(found == [("orders", [[value]])], f"the restore point {point} has its data: {report}")
 
-    # "Restore a replicated instance" in docs/how-to/restore.md
+    # "Restore a replicated instance manually" in docs/how-to/restore.md
     orders.run("offline", "orders", "--yes")
     cluster.apply(world.yaml, "db1", "--yes")
     for node in NODES:

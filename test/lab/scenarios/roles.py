@@ -1,4 +1,4 @@
-"""Who may do what: each cell of the table in docs/reference/roles.md is tried. HF_UPDATE=1 writes the table."""
+"""Who may do what: each cell of the table in docs/how-to/tls.md is tried. HF_UPDATE=1 writes the table."""
 
 import json
 import os
@@ -10,7 +10,7 @@ from support.cluster import YAML
 from support.world import INSTANCES, expect, wait_until
 
 CLUSTER = "quick"
-PAGE = REPOSITORY / "docs/reference/roles.md"
+PAGE = REPOSITORY / "docs/how-to/tls.md"
 BEGIN, END = "<!-- who may do what -->\n", "<!-- end of who may do what -->\n"
 FILE = "/etc/holdfast/roles"
 ROLES = "view: hf-view\noperate: hf-operate\nadminister: hf-administer\n"
@@ -25,12 +25,12 @@ ROWS = (
     ("`status`, `why`, `history`, `demand`", ("status", "why main", "history", "demand")),
     ("`export`, `config history`, `config show`", ("export", "config history", "config show VERSION")),
     ("`plan`, `databases`, `upgrade-check`, `alerts`", ("plan", "databases", "upgrade-check db3", "alerts")),
-    ("`move`", ("move main db3 --yes", "move main db2 --yes")),
+    ("`switchover`, `move`", ("move main db3 --yes", "move main db2 --yes")),
     ("`offline`, `online`", ("offline main --yes", "online main --yes")),
     ("`drain`, `resume`", ("drain db3 --yes", "resume db3")),
     ("`restart`, `maintenance`", ("restart main --dry-run", "maintenance off")),
-    ("`promote`, `demote`, `mark`", ("promote main", "demote main", "mark x")),
-    ("`promote --lose`, `recopy`", ("promote main --lose all", "recopy main --yes")),
+    ("`promote`, `demote`, `restore-point`", ("promote main", "demote main", "mark x")),
+    ("`promote --lose`, `rebuild`", ("promote main --lose all", "recopy main --yes")),
     ("`alerts test`", ("alerts test",)),
     ("`validate`, `disks`, of all nodes", ("validate --only storage.mount-owner", "disks")),
     ("`validate FILE`, of all nodes", (f"validate {OPEN} --only storage.mount-owner",)),
@@ -125,7 +125,7 @@ def test_who_may_do_what(world):
     if os.environ.get("HF_UPDATE"):
         PAGE.write_text(before + BEGIN + table + END + after, encoding="utf-8")
     else:
-        expect(table == stated, f"docs/reference/roles.md says who may do what; it is:\n{table}")
+        expect(table == stated, f"docs/how-to/tls.md says who may do what; it is:\n{table}")
 
 
 def test_roles_file_with_a_slip(world):
