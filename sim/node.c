@@ -387,7 +387,7 @@ static bool feed(struct sim_world *world, uint8_t n)
 }
 
 /* Nothing on a node knows of time in which its clock stood still, and no watchdog fences it then
- * (docs/concepts/fencing.md). The world keeps to what is assumed: that time does not put the reset
+ * (docs/how-to/fencing.md). The world keeps to what is assumed: that time does not put the reset
  * off. */
 static uint64_t starved_us(const struct sim_world *world, const struct sim_node *node)
 {

@@ -76,7 +76,7 @@ def public_active(trial):
 
 def _give_gateways(trial):
     """Two nodes that do not hear each other tell by their gateway who is cut off
-    (docs/concepts/failure-detection.md)."""
+    (docs/concepts/failover.md)."""
     for node in trial.lab.nodes:
         trial.in_node(node.name, "ip route replace default via 10.77.0.1 dev public0")
 

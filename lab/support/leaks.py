@@ -128,7 +128,7 @@ def compare(base, inventory, owned):
 
 
 def registered(node, device):
-    """Nodes that have a key on the disk, by the number in their keys (docs/concepts/fencing.md)."""
+    """Nodes that have a key on the disk, by the number in their keys (docs/how-to/fencing.md)."""
     out = ""
     for _ in range(2):                   # the first answer after a preempt is a unit attention
         done = node.run(["sg_persist", "-n", "-k", device], timeout=10, check=False)

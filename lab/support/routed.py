@@ -1,4 +1,4 @@
-"""An application server whose holdfast-guard routes the instance `orders`, set up as in docs/how-to/route.md."""
+"""An application server whose holdfast-guard routes the instance `orders`, set up as in docs/how-to/connect.md."""
 
 import os
 from collections.abc import Iterator
