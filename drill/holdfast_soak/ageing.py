@@ -7,16 +7,18 @@ The first quarter lets caches and retention periods fill.
 
 import json
 import subprocess
+from collections import Counter
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
-from support.leaks import SCRIPT, instance_of
+from support.leaks import SCRIPT, instance_of, kind_of
 from holdfast_lab import Node
 
 Sample = Mapping[str, float]        # by "NODE: QUANTITY"
 QUARTER_SAMPLES_MIN = 3
+DETAIL = "files like "              # These values help to find a leak, and are not judged.
 
 
 @dataclass(frozen=True)
@@ -63,7 +65,8 @@ def _of_inventory(inventory: Mapping[str, Any]) -> dict[str, float]:
         "descriptors": sum(one["fds"] for one in processes),
         "processes": len(processes),
         "mounts and control groups": len(inventory["mounts"]) + len(inventory["cgroups"]),
-        "files": sum("/holdfast/events/" not in path for path in inventory["files"]),
+        "files": len(files := [path for path in inventory["files"] if "/holdfast/events/" not in path]),
+        **{f"{DETAIL}{kind}": count for kind, count in Counter(map(kind_of, files)).items() if count > 2},
     }
 
 
@@ -96,7 +99,7 @@ def findings(samples: Sequence[Sample]) -> Iterator[str]:
     if len(samples) < 4 * QUARTER_SAMPLES_MIN:
         yield f"{len(samples)} samples are too few for a verdict"
         return
-    for series in samples[0]:
+    for series in (series for series in samples[0] if DETAIL not in series):
         quantity, values = _quantity(series), quarters(samples, series)
         if quantity.limit:
             if max(values) > quantity.limit:
