@@ -1,6 +1,6 @@
 """MkDocs hooks (see mkdocs.yml) that build the site from pages written for the repository.
 
-The navigation is read from the index pages, so that there is only one list of pages to maintain.
+The navigation is read from the index, so that there is only one list of pages to maintain.
 The site mirrors the repository, so that links to design pages and examples outside docs/ work.
 """
 
@@ -35,13 +35,10 @@ def stage(path: str, done: set[str]) -> None:
 
 
 def navigation() -> list[dict[str, Any]]:
-    """One section for each heading of the index. A listed README.md adds the pages of its directory."""
+    """One section for each heading of the index."""
     sections: list[dict[str, Any]] = [{"Overview": "README.md"}, {"Contents": INDEX}]
     for section in (ROOT / INDEX).read_text(encoding="utf-8").split("\n## ")[1:]:
         pages = links(INDEX, section)
-        for readme in [page for page in pages if page.endswith("/README.md")]:
-            listed = links(readme, (ROOT / readme).read_text(encoding="utf-8"))
-            pages |= {path: label for path, label in listed.items() if Path(path).parent == Path(readme).parent}
         sections.append({section.partition("\n")[0]: [{label: path} for path, label in pages.items()]})
     return sections
 

@@ -29,7 +29,7 @@ BARE = re.compile(r"(?:holdfast|make|git|cd|sudo|systemctl|apt\S*|corosync-\S+|s
 READ = {
     "first-cluster.md": "test/guide/run",
     "replicated-cluster.md": "test/guide/run",
-    "migrate-from-patroni.md": LAB + "replicated_patroni.py",
+    "migrate.md": LAB + "replicated_patroni.py",
     "Cause a failover yourself": "test/guide/run",
     "A disk has a foreign reservation": LAB + "words.py",
     "A file system needs repair": LAB + "words.py",
@@ -43,17 +43,16 @@ READ = {
     "Back up now": "lab/support/life_cycle.py",
     "Roll back a PostgreSQL upgrade": LAB + "life_cycle.py",
     "upgrade-holdfast.md": "lab/support/rolling.py",
-    "force-quorum.md": LAB + "forced.py",
+    "Force quorum": LAB + "forced.py",
     "retained-data.md": LAB + "replicated_retained.py",
-    "Validation": HERE,
+    "Validation checks": HERE,
     "Ready for production": HERE,
     "Which nodes are checked": HERE,
 }
 # Pages with procedures that no test runs as written. Try them in the lab after a change.
 NOT_RUN = {f"{name}.md" for name in """
-    alerts backup backup-and-replica console drill encrypt-backups host-guard install load-balancer mariadb
-    migrate-from-pacemaker mysql networks node-maintenance object-storage plan-capacity postgresql promote-replica
-    storage switchover tls tune-failover upgrade-database witness""".split()}
+    backup capacity connect failover install monitor mysql postgresql storage-layouts switchover tls upgrade-database
+    witness""".split()}
 # Typed with the test's own names and options, in these words.
 ALIKE = {
     "holdfast offline msgbox": (LAB + "storage.py", '"offline", name'),
@@ -70,7 +69,7 @@ ALIKE = {
     "ssh db1 holdfast web token --role view | holdfast-guard setup orders --nodes 10.77.0.11,10.77.0.12,10.77.0.13":
         ("lab/support/routed.py", '"setup", "orders", "--nodes", nodes'),
     "holdfast status": ("lab/support/cluster.py", '"status"'),
-    "holdfast why msgbox": (LAB + "engines.py", '"why"'),
+    "holdfast why orders": (LAB + "engines.py", '"why"'),
     "holdfast history": (LAB + "roles.py", '"history"'),
     "holdfast report /root/report.tar.gz": (LAB + "diagnostics.py", "report /root/report.tar.gz"),
     "holdfast demote orders": (LAB + "sites.py", '"demote", "orders"'),
@@ -83,7 +82,8 @@ ALIKE = {
     "holdfast operation list": (LAB + "life_cycle_operations.py", '"operation", "list"'),
     "holdfast operation follow orders": (LAB + "life_cycle_operations.py", '"operation", "follow"'),
     "holdfast operation abort orders": (LAB + "life_cycle_operations.py", '"operation", "abort", "orders"'),
-    "holdfast marks": (LAB + "marks.py", '"marks"'),
+    "holdfast restore-points": (LAB + "marks.py", '"marks"'),
+    "holdfast rebuild orders@db2 --yes": (LAB + "replicated_retained.py", "Discard the retained data"),
     "holdfast drain db3": ("test/plan/test_admit.py", '"drain"'),
     "holdfast drill --report drill.json": ("test/drill/test_drill.py", '"--report"'),
     "install -m 600 /dev/null /var/opt/mssql/secrets/passwd": (LAB + "sqlserver_nodes.py", "install -m 600 /dev/null"),
@@ -103,8 +103,7 @@ NOT_TYPED = {
     "make demo": "installs packages; make check runs what follows, demo/run",
     "make guide": "installs packages; make check runs what follows, test/guide/run",
     "make drill": "takes longer than make check may",
-    "make soak": "takes longer than make check may",
-    "drill/": "takes longer than make check may",
+    "curl --cacert": "an example; lab/support/production.py calls the API with the same CA",
     "systemctl disable --now": "the lab's nodes have no systemd",
     "apt-get purge": "the lab's corosync is this computer's; test/deb/run purges holdfast by dpkg",
     "corosync-qdevice-net-certutil -Q": "needs ssh between the nodes; lab/support/witness_host.py does its steps",

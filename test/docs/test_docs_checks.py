@@ -25,12 +25,11 @@ See [the limits](docs/reference/commands.md#what-it-cant-do), or [elsewhere](htt
 | --- | --- |
 | all | [the manual](docs/index.md) |
 """,
-    "docs/index.md": "[Reference](reference/README.md)\n",
-    "docs/reference/README.md": "[a](commands.md) [b](cluster-yaml.md) [c](validation.md) [d](exit-codes.md)\n"
-                                "[e](reasons.md) [f](warnings.md)\n",
+    "docs/index.md": "[a](reference/commands.md) [b](reference/cluster-yaml.md) [c](reference/validation.md)\n"
+                     "[d](reference/exit-codes.md) [e](reference/codes.md)\n",
     "docs/reference/exit-codes.md": "| 0 | done |\n| 12 | not |\n",
-    "docs/reference/reasons.md": "| `retry`, `node-lost` | Unlike `stays`. |\n",
-    "docs/reference/warnings.md": "| `no-disk` | A disk is missing. |\n",
+    "docs/reference/codes.md": "\n## Warning codes\n| `no-disk`, `stays` | A disk is missing. |\n"
+                               "\n## Reason codes\n| `retry`, `node-lost` | Unlike `stays`. |\n",
     "src/core/reason.h": 'X(RETRY, "retry", "") X(NODE_LOST, "node-lost", "")\n',
     "src/base/warnings.def": 'HF_WARNING(NO_DISK, "no-disk")\n',
     "CONTRIBUTING.md": """There are 2 planted faults.
@@ -187,6 +186,16 @@ class Checks(unittest.TestCase):
         self.write("docs/NEW.md", "# New\n")
         self.assertEqual(self.wrong(), {"table_of_pages": ["docs/index.md does not list docs/NEW.md"]})
 
+    def test_page_for_developers_is_listed_in_contributing(self):
+        self.write("docs/internals/new.md", "# New\n")
+        self.assertEqual(self.wrong(), {"table_of_pages": ["CONTRIBUTING.md does not list docs/internals/new.md"]})
+
+    def test_message_that_names_a_missing_or_moved_page(self):
+        self.write("docs/old.md", "# Moved\n")
+        self.write("src/core/state.c", '"see docs/old.md, docs/none.md or docs/index.md"')
+        self.assertEqual(self.wrong(), {"named_pages": [f"src/core/state.c: docs/{name}.md is not a page of the manual"
+                                                        for name in ("old", "none")]})
+
     def test_readme_without_the_index(self):
         self.change("README.md", "(docs/index.md)", "")
         self.assertEqual(self.wrong(), {"table_of_pages": ["README.md does not link to docs/index.md"]})
@@ -194,8 +203,8 @@ class Checks(unittest.TestCase):
     def test_undocumented_codes(self):
         self.change("src/core/reason.h", '"retry"', '"stays"')
         self.change("src/base/warnings.def", '"no-disk"', '"no-disk") HF_WARNING(NO_SERVER, "no-server"')
-        self.assertEqual(self.wrong(), {"codes": ["docs/reference/reasons.md has no row for stays",
-                                                  "docs/reference/warnings.md has no row for no-server"]})
+        self.assertEqual(self.wrong(), {"codes": ["docs/reference/codes.md has no row for stays",
+                                                  "docs/reference/codes.md has no row for no-server"]})
 
     def test_blocks_in_numbered_steps(self):
         self.write("CONTRIBUTING.md", "1. Edit:\n\n   ```yaml\n   timing: 1\n   ```\n\n"
