@@ -23,7 +23,7 @@ JARS = ":".join(f"/usr/share/java/{name}.jar"
                 for name in ("HikariCP", "slf4j-api", "slf4j-nop", "postgresql", "mariadb-java-client"))
 JAVA = ["java", "-XX:TieredStopAtLevel=1", "-cp", JARS, str(PROGRAMS / "Workers.java")]
 WORKERS = 3
-LIMIT_S = 60
+LIMIT_S = 120
 GUARD_PORT = 15432
 PORTS = {"postgresql": 5432, "mariadb": 3306}
 ROUTES = ("virtual IP", "guard", "HAProxy", "printed address", "printed list")

@@ -15,7 +15,8 @@ PATRONI = Path("/var/cache/holdfast-engines/patroni-4/bin/patroni")
 STREAMING = ("SELECT client_addr FROM pg_stat_replication JOIN pg_stat_ssl USING (pid) "
              "WHERE state = 'streaming' AND sync_state IN ('sync', 'quorum') AND ssl ORDER BY 1")
 # Commands inherit the lab node's raised priority, but Holdfast starts PostgreSQL at nice 0.
-POSTGRES = f"nice -n $((0 - $(nice))) setpriv --reuid=postgres --regid=postgres --init-groups {database.BIN}"
+POSTGRES = ("nice -n $((0 - $(nice))) setpriv --reuid=postgres --regid=postgres --init-groups --reset-env "
+            f"{database.BIN}")
 START = f"#!/bin/sh\ncd /\nrm -f {DATA}/postmaster.pid\nexec {POSTGRES}/postgres -D {DATA}\n"
 # By default, PostgreSQL notices a silent peer after 60 s, reconnects after 5 s, and syncs file by file after a crash.
 TUNING = {"wal_sender_timeout": "3s", "wal_receiver_timeout": "3s", "wal_retrieve_retry_interval": "100ms",
