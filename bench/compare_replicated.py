@@ -1,4 +1,4 @@
-"""bench/compare --storage replicated: Holdfast, Patroni and plain PostgreSQL. docs/performance.md has the method."""
+"""bench/compare --storage replicated: Holdfast, Patroni and plain PostgreSQL. README.md has the method."""
 
 import argparse
 import json

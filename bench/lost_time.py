@@ -1,4 +1,4 @@
-"""The time that clients lose to a fault of the replicas. docs/performance.md has the method."""
+"""The time that clients lose to a fault of the replicas. README.md has the method."""
 
 import itertools
 import statistics
