@@ -7,7 +7,7 @@ nodes:
   db1: {public: 10.77.0.11, private: 10.77.1.11}
   db2: {public: 10.77.0.12, private: 10.77.1.12}
   db3: {public: 10.77.0.13, private: 10.77.1.13, role: passive}
-timings: {patience: 0s}                # no failover delay, as on physical hosts
+timings: {failover_delay: 0s}          # no failover delay, as on physical hosts
 instances:
   msgbox:
     engine: {type: postgresql, version: 15, data: /srv/msgbox/data}

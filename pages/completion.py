@@ -24,6 +24,11 @@ def options_of(verb):
     return [option for option in verb["options"] if names_of(option)]
 
 
+def listed(verbs):
+    """An alias is not offered, but its arguments are."""
+    return [verb for verb in verbs if not verb["alias_of"]]
+
+
 def kind_of(word):
     """instances, nodes, FILE, VERB, "" (nothing to offer), or a list of words to choose from."""
     if word in ASKED:
@@ -96,7 +101,7 @@ complete -F _holdfast holdfast
 
 def bash(verbs):
     out = [HEAD.format(shell="bash"),
-           f"_holdfast_verbs='{' '.join(verb['name'] for verb in verbs)}'\n"]
+           f"_holdfast_verbs='{' '.join(verb['name'] for verb in listed(verbs))}'\n"]
     out.append("# What the option of a verb takes as its value; fails when it takes none.\n"
                "_holdfast_value() # VERB OPTION\n{\n    case $1,$2 in")
     for verb in verbs:
@@ -172,7 +177,7 @@ def zsh_place(verb, place, word):
 def zsh(verbs):
     out = ["#compdef holdfast", HEAD.format(shell="zsh") + ZSH,
            "_holdfast_verbs() {\n    local -a verbs\n    verbs=("]
-    out += [f"        '{zsh_text(verb['name'])}:{zsh_text(verb['summary'])}'" for verb in verbs]
+    out += [f"        '{zsh_text(verb['name'])}:{zsh_text(verb['summary'])}'" for verb in listed(verbs)]
     out.append("    )\n    _describe -t verbs command verbs\n}\n")
     out.append("_holdfast() {\n    local curcontext=\"$curcontext\" state line\n"
                "    typeset -A opt_args\n"
@@ -226,7 +231,7 @@ def fish_text(text):
 
 def fish_offer(kind, verbs):
     if kind == "VERB":
-        return "-a " + fish_text(" ".join(verb["name"] for verb in verbs))
+        return "-a " + fish_text(" ".join(verb["name"] for verb in listed(verbs)))
     return "-F" if kind == "FILE" else f"-a '(__holdfast_names {kind})'"
 
 
@@ -239,7 +244,7 @@ def fish(verbs):
         if valued:
             out.append(f"        case {verb['name']}\n            printf '%s\\n' {' '.join(valued)}")
     out.append("    end\nend\n\ncomplete -c holdfast -f")
-    for verb in verbs:
+    for verb in listed(verbs):
         out.append(f"complete -c holdfast -n 'test (count (commandline -opc)) = 1' "
                    f"-a {verb['name']} -d {fish_text(verb['summary'])}")
     for verb in verbs:

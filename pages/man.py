@@ -5,7 +5,8 @@
 
 Writes PAGE... (holdfast-move.1) into FOLDER, and fails unless they are exactly the pages there are to
 write. prose/NAME.txt has what no table knows: paragraphs with a blank line between them; lines that
-are indented stand as they are; `## TITLE` begins a section.
+are indented stand as they are; `## TITLE` begins a section. Of a command's text, the manual takes only the
+introduction and the section EXAMPLES (reference.py).
 """
 
 import json
@@ -141,14 +142,15 @@ def page_of_all(tables, prose):
     page.head("DESCRIPTION")
     page.prose(prose)
     page.head("COMMANDS")
-    for task, verbs in groupby(tables["verbs"], itemgetter("task")):
+    listed = [verb for verb in tables["verbs"] if not verb["alias_of"]]
+    for task, verbs in groupby(listed, itemgetter("task")):
         page.sub(task)
         for verb in verbs:
             page.item(f"{bold(verb['name'])} {synopsis(verb['arguments'])}".rstrip(), verb["summary"] + ".")
             page.lines.append(f"See {bold('holdfast-' + verb['name'])}(1).")
     add_exits(page, tables)
     add_environment(page)
-    page.see([(f"holdfast-{verb['name']}", 1) for verb in tables["verbs"]]
+    page.see([(f"holdfast-{verb['name']}", 1) for verb in listed]
              + [(DAEMON, 8), (WEB, 8), (FILE, 5), ("corosync_overview", 7)])
     return page
 

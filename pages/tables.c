@@ -34,9 +34,10 @@ static json_t *verb_json(const struct hf_verb *verb)
         append(options, option_json(o));
     for (size_t w = 0; w < 2 && verb->words[w]; w++)
         append(words, json_string(verb->words[w]));
-    return json_pack("{s:s, s:s, s:s, s:o, s:o, s:s?, s:s}", "name", verb->name, "arguments",
+    return json_pack("{s:s, s:s, s:s, s:o, s:o, s:s?, s:s, s:s?}", "name", verb->name, "arguments",
                      verb->arguments, "summary", verb->summary, "options", options, "words", words,
-                     "note", verb->note, "task", hf_verb_task_title(verb->task));
+                     "note", verb->note, "task", hf_verb_task_title(verb->task), "alias_of",
+                     verb->alias_of);
 }
 
 static json_t *verbs_json(void)

@@ -98,8 +98,8 @@ function restorePoints(shipping) {
 export function backups({ shipping, instances, time_ms }) {
     if (!isSure())
         return awaited({ failure: null }, false);
-    const advice = ["To enable backups, set ", h("code", null, "ship"), " for an instance and ",
-        h("code", null, "backup.folder"), " in the configuration."];
+    const advice = ["To enable backups, set ", h("code", null, "backup: true"), " for an instance and ",
+        h("code", null, "backup.repository"), " in the configuration."];
     if (!shipping)
         return note("none", "Holdfast does not back up any instance. ", advice);
     const covered = new Set(shipping.instances.map(one => one.name));

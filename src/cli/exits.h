@@ -1,6 +1,6 @@
 /*
  * exits.h - the exit codes of holdfast, the one table that code, help and
- * docs/reference/exit-codes.md share.
+ * docs/reference/commands.md share.
  */
 #ifndef HF_CLI_EXITS_H
 #define HF_CLI_EXITS_H

@@ -28,8 +28,8 @@ static const char *equivalent(const char *name)
         {"list", "to list instances and their members, run holdfast status"},
         {"topology", "to list instances and their members, run holdfast status"},
         {"pause", "to suspend automatic failover, run holdfast maintenance on"},
-        {"failover", "run holdfast move for a switchover, or holdfast promote --failover if the "
-                     "primary is hung or lost"},
+        {"failover",
+         "run holdfast switchover, or holdfast promote --failover if the primary is hung or lost"},
         {"show-config", "to print the configuration, run holdfast export"},
         {"edit-config", "to change the configuration, run holdfast config edit"},
         {"dsn", "to print connection strings, run holdfast databases"},
@@ -50,7 +50,7 @@ static int no_such_verb(const char *name)
     else if (near)
         (void)fprintf(stderr, "did you mean %s?\n", near->name);
     else
-        (void)fprintf(stderr, "run holdfast help to list the commands\n");
+        (void)fprintf(stderr, "run holdfast help --all to list the commands\n");
     return HF_EXIT_USAGE;
 }
 

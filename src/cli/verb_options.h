@@ -84,11 +84,16 @@
         JSON_DATA
 #define MOVE_OPTIONS                                                                               \
     OPTIONS(IF_NEEDED("the instance is already online on NODE"), MOVING(TARGET_UNFIT))
-#define MARK_OPTIONS                                                                               \
+#define RESTORE_POINT_OPTIONS                                                                      \
     OPTIONS({"--only", NULL, "LIST", "include only these instances (comma-separated)"}, PREVIEW,   \
             JSON_DATA)
+#define RESTORE_POINTS_OPTIONS                                                                     \
+    OPTIONS({"--count", "-n", "N", "show the last N restore points (default 20)"},                 \
+            {"--file", NULL, "FILE",                                                               \
+             "read this configuration file, so that no running cluster is required"},              \
+            JSON_DATA)
 
-#define RECOPY_OPTIONS                                                                             \
+#define REBUILD_OPTIONS                                                                            \
     OPTIONS({"--yes", "-y", NULL,                                                                  \
              "proceed without a prompt even if the data may contain commits that exist nowhere "   \
              "else; the other site is not known to be running; commits will block during the "     \

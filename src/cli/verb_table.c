@@ -29,7 +29,7 @@ const struct hf_verb *hf_verbs_nearest(const char *name)
             least = distance;
         }
     }
-    return nearest;
+    return nearest && nearest->alias_of ? hf_verbs_find(nearest->alias_of) : nearest;
 }
 
 const struct hf_verb *hf_verbs_find(const char *name)

@@ -8,6 +8,7 @@
 #ifndef HF_CLI_VERBS_H
 #define HF_CLI_VERBS_H
 
+#include <stdbool.h>
 #include <stddef.h>
 
 #include "base/strbuf.h"
@@ -19,7 +20,7 @@ struct hf_verb_option {
     const char *text;   /* what it does */
 };
 
-/* The sections of `holdfast help`, in order. */
+/* The sections of `holdfast help --all`, in order. */
 enum hf_verb_task {
     HF_TASK_MONITOR,
     HF_TASK_OPERATE,
@@ -37,8 +38,10 @@ enum hf_verb_task {
 struct hf_verb {
     const char *name;
     enum hf_verb_task task;
-    const char *arguments;                /* as in a usage line */
-    const char *summary;                  /* one line */
+    bool everyday;         /* `holdfast --help` lists it */
+    const char *alias_of;  /* an alias works, but only this command is listed; NULL = no alias */
+    const char *arguments; /* as in a usage line */
+    const char *summary;   /* one line */
     const struct hf_verb_option *options; /* ends with a row without name; NULL = none */
     const char *words[2];                 /* its arguments in order: "INSTANCE", "this|that" */
     const char *note;                     /* below the options; NULL = none */
@@ -50,7 +53,7 @@ const struct hf_verb *hf_verbs(size_t *ret_count);
 /* NULL when there is none of that name. */
 const struct hf_verb *hf_verbs_find(const char *name);
 
-/* The one that was meant, most likely; NULL when none is near. */
+/* The one that was meant, most likely, but never an alias; NULL when none is near. */
 const struct hf_verb *hf_verbs_nearest(const char *name);
 
 const char *hf_verb_task_title(enum hf_verb_task task);

@@ -323,7 +323,7 @@
       "synchronized, or run 'holdfast offline %i' first")                                          \
     X(IS_PRIMARY, "is-primary", "%i is the primary, not a replica")                                \
     X(IS_KEPT, "is-kept",                                                                          \
-      "%i is stopped with its data retained; run 'holdfast recopy %i' to discard the data and "    \
+      "%i is stopped with its data retained; run 'holdfast rebuild %i' to discard the data and "   \
       "rebuild it as a replica, or 'holdfast promote %i' to make it the primary")                  \
     X(PROMOTION_BUSY, "promotion-busy", "a replica of %i is being promoted; try again later")      \
     X(COPY_IN_DOUBT, "copy-in-doubt",                                                              \

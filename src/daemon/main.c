@@ -1,4 +1,4 @@
-/* holdfastd - the daemon of a node. See docs/reference/holdfastd.md. */
+/* holdfastd - the daemon of a node. See docs/reference/services.md. */
 #include <getopt.h>
 #include <malloc.h>
 #include <stdio.h>

@@ -297,7 +297,7 @@ int hf_configuration_fetch(struct hf_ship *ship, struct hf_strbuf *out)
     }
     if (!json_array_size(found))
         return hf_ship_fail(ship,
-                            "%s has no saved " NAME ". Give the lost cluster's backup.folder, "
+                            "%s has no saved " NAME ". Give the lost cluster's backup.repository, "
                             "including any prefix in the bucket",
                             ship->folder);
     const char *first = json_string_value(json_array_get(found, 0));

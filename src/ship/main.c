@@ -92,7 +92,7 @@ int main(int argc, char **argv)
     for (size_t j = 0; argc == 2 && j < sizeof(jobs) / sizeof(jobs[0]); j++)
         if (strcmp(argv[1], jobs[j].word) == 0)
             return run(jobs[j].run);
-    (void)fprintf(
-        stderr, "holdfast-ship is an internal program for log archiving; see man holdfast-marks\n");
+    (void)fprintf(stderr, "holdfast-ship is an internal program for log archiving; see man "
+                          "holdfast-restore-points\n");
     return HF_EXIT_USAGE;
 }

@@ -132,7 +132,7 @@ json_t *hf_store_mark(struct hf_ship *ship, const char *name)
     else if (!mark && hf_ship_mounted(ship->folder, &ship->error) == 0)
         (void)hf_ship_fail(ship,
                            "restore point %s does not exist in %s; list restore points with "
-                           "`holdfast marks`, or restore to a time or to `latest`",
+                           "`holdfast restore-points`, or restore to a time or to `latest`",
                            name, ship->home);
     return mark;
 }

@@ -65,7 +65,7 @@ static int compare(struct hf_ship *ship, json_t *ret)
         return hf_ship_fail(
             ship,
             "cannot archive to %s: %s. Nothing was changed. To keep this cluster's data, give it "
-            "another backup.folder, or rename that directory. To replace that data with the "
+            "another backup.repository, or rename that directory. To replace that data with the "
             "archive's, take the primary offline and restore to `latest`",
             ship->home, ship->error.text);
     uint64_t restored_ms = hf_owner_restored_ms(ship);

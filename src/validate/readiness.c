@@ -317,8 +317,9 @@ static bool require_backups(struct readiness *r, const struct hf_instance_spec *
     if (instance->ship == HF_SHIP_NO) {
         add(r, r->missing, "backups", instance,
             json_sprintf("instance %s has no backups", instance->name),
-            json_sprintf(EDIT "set the repository in `backup.folder`, and `backup: true` on the "
-                              "instance. Then run `holdfast restart %s`.",
+            json_sprintf(EDIT
+                         "set the repository in `backup.repository`, and `backup: true` on the "
+                         "instance. Then run `holdfast restart %s`.",
                          instance->name));
         return false;
     }
@@ -358,8 +359,8 @@ static void require_instances(struct readiness *r)
     if (stored && !r->run.spec->cluster.shipping.key[0])
         add(r, r->missing, "backup-encryption", NULL, json_string("the backups are not encrypted"),
             json_string("Run `age-keygen -o /etc/holdfast/backup.key`, and copy the key to every "
-                        "node and to a safe place. " EDIT "set `backup.encryption_key` (also named "
-                        "`shipping.encryption_key`) to that file."));
+                        "node and to a safe place. " EDIT
+                        "set `backup.encryption_key` to that file."));
 }
 
 /* ---- The warnings of the running cluster ---- */

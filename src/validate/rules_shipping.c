@@ -30,7 +30,7 @@ void hf_rule_shipping_folder(struct hf_run *run)
     else if (run->spec->cluster.shipping.folder[0])
         hf_each_with(run, hf_all_nodes(run), "shipping", one_folder);
     else
-        hf_saw(run, HF_RESULT_PASS, "", "no archive directory (backup.folder) is configured");
+        hf_saw(run, HF_RESULT_PASS, "", "no archive directory (backup.repository) is configured");
 }
 
 static void one_repository(struct hf_run *run, unsigned n, const json_t *facts)
@@ -95,5 +95,5 @@ void hf_rule_shipping_write(struct hf_run *run)
     if (run->spec->cluster.shipping.folder[0])
         hf_each_with(run, hf_all_nodes(run), "repository.write_fault", one_write);
     else
-        hf_saw(run, HF_RESULT_PASS, "", "no backup repository (backup.folder) is configured");
+        hf_saw(run, HF_RESULT_PASS, "", "no backup repository (backup.repository) is configured");
 }

@@ -498,7 +498,7 @@ const struct hf_check hf_checks_storage[] = {
     {"storage.local-data", "Each member of a replicated instance has persistent local storage",
      "A member whose data disappears must be rebuilt, and members must not share a directory.",
      "Mount a local file system at or above engine.data on that node.", .run = hf_rule_local_data},
-    {"storage.shipping", "The archive directory (backup.folder) is mounted on every node",
+    {"storage.shipping", "The archive directory (backup.repository) is mounted on every node",
      "After a failover to a node without the directory, archiving stops. WAL or binary logs then "
      "fill the instance's disk, and restore points cannot be created.",
      "Mount the shared archive directory on that node, and add it to /etc/fstab.",

@@ -27,14 +27,14 @@ class Help(unittest.TestCase):
 
     def test_verbs_that_are_meant(self):
         for wrong, meant in (("stauts", "status"), ("STATUS", "status"), ("exoprt", "export"),
-                             ("confirm_fenced", "confirm-fenced")):
+                             ("confirm_fenced", "confirm-fenced"), ("recoyp", "rebuild"), ("markss", "restore-points")):
             for args in ([wrong], ["help", wrong]):
                 code, out, err = run(*args)
                 self.assertEqual((code, out), (USAGE, ""), args)
                 self.assertIn(f"unknown command '{wrong}'; did you mean {meant}?", err)
         code, _, err = run("zzzzzz")
         self.assertEqual(code, USAGE)
-        self.assertEqual(err, "holdfast: unknown command 'zzzzzz'; run holdfast help to list the commands\n")
+        self.assertEqual(err, "holdfast: unknown command 'zzzzzz'; run holdfast help --all to list the commands\n")
 
     def test_patronictl_commands_name_their_equivalent(self):
         for typed, equivalent in (("pause", "maintenance"), ("list", "status"), ("failover", "promote")):
@@ -66,7 +66,9 @@ class Replicated(Daemon):
 class Aliases(unittest.TestCase):
     def test_an_alias_sends_the_requests_of_its_command(self):
         for alias, command, args, extra in (("switchover", "move", ["main", "db3", "--force"], [{"verb": "status"}]),
-                                            ("reinit", "recopy", ["standby", "--yes"], [])):
+                                            ("reinit", "recopy", ["standby", "--yes"], []),
+                                            ("rebuild", "recopy", ["standby", "--yes"], []),
+                                            ("rebuild", "recopy", ["standby", "--yes", "--json"], [])):
             with Replicated() as first, Replicated() as second:
                 result = first.run(alias, *args)
                 self.assertEqual((result[0], result), (OK, second.run(command, *args)))
@@ -74,9 +76,16 @@ class Aliases(unittest.TestCase):
                 self.assertEqual(first.asked[-1]["verb"], command)
 
     def test_restore_point_sends_the_request_of_mark(self):
-        with Replicated() as daemon:
-            daemon.run("restore-point", "before-upgrade", "--only", "main")
-            self.assertEqual(daemon.asked, [{"verb": "mark", "mark": "before-upgrade", "only": "main"}])
+        for command in ("restore-point", "mark"):
+            with Replicated() as daemon:
+                daemon.run(command, "before-upgrade", "--only", "main")
+                self.assertEqual(daemon.asked, [{"verb": "mark", "mark": "before-upgrade", "only": "main"}])
+
+    def test_restore_points_sends_the_request_of_marks(self):
+        for command in ("restore-points", "marks"):
+            with Replicated() as daemon:
+                daemon.run(command, "before-upgrade", "-n", "3")
+                self.assertEqual(daemon.asked, [{"verb": "marks", "mark": "before-upgrade", "count": 3}])
 
     def test_switchover_suggests_promote_if_there_is_a_replica(self):
         with Replicated() as daemon:

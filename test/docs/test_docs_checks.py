@@ -26,9 +26,8 @@ See [the limits](docs/reference/commands.md#what-it-cant-do), or [elsewhere](htt
 | all | [the manual](docs/index.md) |
 """,
     "docs/index.md": "[Reference](reference/README.md)\n",
-    "docs/reference/README.md": "[a](commands.md) [b](cluster-yaml.md) [c](validation.md) [d](exit-codes.md)\n"
+    "docs/reference/README.md": "[a](commands.md) [b](cluster-yaml.md) [c](validation.md)\n"
                                 "[e](reasons.md) [f](warnings.md)\n",
-    "docs/reference/exit-codes.md": "| 0 | done |\n| 12 | not |\n",
     "docs/reference/reasons.md": "| `retry`, `node-lost` | Unlike `stays`. |\n",
     "docs/reference/warnings.md": "| `no-disk` | A disk is missing. |\n",
     "src/core/reason.h": 'X(RETRY, "retry", "") X(NODE_LOST, "node-lost", "")\n',
@@ -44,6 +43,9 @@ Begin with `core/state.c`, `src/core/{state,event}.h`, `state.c`, `verb_X.c`, `l
 | `help` | |
 
 `--force`, `-f`: also then.
+
+| 0 | done |
+| 12 | not |
 
 ## What it can't do
 
@@ -142,10 +144,10 @@ class Checks(unittest.TestCase):
         self.assertIn("  could not be checked: src/ has no exits.h", lines)
 
     def test_exit_codes(self):
-        self.change("docs/reference/exit-codes.md", "| 12 | not |", "| 13 | not |\n| 0 | again |")
+        self.change("docs/reference/commands.md", "| 12 | not |", "| 13 | not |\n| 0 | again |")
         self.assertEqual(self.wrong(), {"exit_codes": [
-            "docs/reference/exit-codes.md has no exit code 12", "docs/reference/exit-codes.md: no exit code is 13",
-            "docs/reference/exit-codes.md has exit code 0 twice"]})
+            "docs/reference/commands.md has no exit code 12", "docs/reference/commands.md: no exit code is 13",
+            "docs/reference/commands.md has exit code 0 twice"]})
 
     def test_verb_not_told(self):
         self.change("src/cli/verbs.def", 'VERB("help")',

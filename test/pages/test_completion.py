@@ -131,7 +131,7 @@ class Shells(unittest.TestCase):
 
     def test_every_verb_and_option(self):
         """In bash, and in fish, from the same table as everything else."""
-        verbs = [verb["name"] for verb in TABLES["verbs"]]
+        verbs = [verb["name"] for verb in TABLES["verbs"] if not verb["alias_of"]]
         self.assertEqual(self.bash(""), verbs)
         self.assertEqual(sorted(self.fish("holdfast ")), sorted(verbs))
         for verb in TABLES["verbs"]:
@@ -214,7 +214,7 @@ class Shells(unittest.TestCase):
     def test_zsh_offers_what_the_table_has(self):
         text = (PAGES / "_holdfast").read_text()
         for verb in TABLES["verbs"]:
-            self.assertRegex(text, f"(?m)^        '{verb['name']}:")
+            self.assertEqual(f"\n        '{verb['name']}:" in text, not verb["alias_of"], verb["name"])
             own = re.search(rf"(?m)^        {verb['name']}\)\n((?:            .*\n)+)", text)
             names = [name for option in verb["options"]
                      for name in (option["name"], option["letter"])

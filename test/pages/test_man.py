@@ -41,7 +41,8 @@ class Man(unittest.TestCase):
         for verb in TABLES["verbs"]:
             page = shown(f"holdfast-{verb['name']}.1")
             usage = f"{verb['name']} {verb['arguments']}".strip()
-            self.assertIn(f"{usage} {verb['summary']}. See holdfast-{verb['name']}(1).", overview)
+            self.assertEqual(f"{usage} {verb['summary']}. See holdfast-{verb['name']}(1)." in overview,
+                             not verb["alias_of"], verb["name"])
             self.assertIn(f"NAME holdfast-{verb['name']} - {verb['summary']} SYNOPSIS holdfast "
                           f"{usage} DESCRIPTION", page)
             for option in verb["options"]:
@@ -88,7 +89,7 @@ class Man(unittest.TestCase):
         with tempfile.TemporaryDirectory() as directory:
             subprocess.run([root / "pages/reference.py", PAGES / "tables.json", directory], check=True, timeout=60)
             generated = {str(page.relative_to(directory)): page.read_bytes() for page in Path(directory).glob("*/*")}
-        self.assertLessEqual({"reference/commands.md", "reference/api.md", "how-to/host-guard.md"}, set(generated))
+        self.assertLessEqual({"reference/commands.md", "reference/services.md"}, set(generated))
         stale = [name for name, text in generated.items() if text != (root / "docs" / name).read_bytes()]
         self.assertEqual(stale, [], "run tools/update-reference")
 
@@ -113,9 +114,10 @@ class Man(unittest.TestCase):
 
 class Verbs(unittest.TestCase):
     def test_help(self):
-        whole = run("help").stdout
+        whole = run("help", "--all").stdout
         for verb in TABLES["verbs"]:
-            self.assertRegex(whole, f"(?m)^  {verb['name']} +{re.escape(verb['summary'])}$")
+            self.assertEqual(re.findall(f"(?m)^  {verb['name']} +(.*)$", whole),
+                             [] if verb["alias_of"] else [verb["summary"]])
             told = run("help", verb["name"])
             self.assertEqual((told.returncode, told.stderr), (0, ""))
             self.assertEqual(run(verb["name"], "--help").stdout, told.stdout)
@@ -126,11 +128,35 @@ class Verbs(unittest.TestCase):
                 self.assertIn(f"{names}{value} {option['text']}", flat)
             self.assertLessEqual(max(map(len, told.stdout.splitlines()[1:])), 100)
 
+    def test_short_help_has_a_first_step_and_the_everyday_commands(self):
+        short = run("--help").stdout
+        self.assertEqual((run().stdout, run("help").stdout), (short, short))
+        first, _, rest = short.partition("\nEveryday commands:\n")
+        self.assertIn("\n  holdfast setup ", first)
+        names = re.findall(r"(?m)^  (\S+)", rest)
+        self.assertLessEqual({"status", "switchover", "rebuild", "backup", "restore", "apply"}, set(names))
+        self.assertLessEqual(len(names), 16)
+        self.assertIn("holdfast help --all", rest)
+
+    def test_aliases_have_the_options_of_their_commands(self):
+        verbs = {verb["name"]: verb for verb in TABLES["verbs"]}
+        aliases = {name: verb["alias_of"] for name, verb in verbs.items() if verb["alias_of"]}
+        self.assertEqual(aliases, {"recopy": "rebuild", "reinit": "rebuild", "mark": "restore-point",
+                                   "marks": "restore-points"})
+        for alias, command in aliases.items():
+            for field in ("arguments", "options", "words"):
+                self.assertEqual(verbs[alias][field], verbs[command][field], alias)
+            self.assertIn(f"`{alias}`", shown(f"holdfast-{command}.1").partition("Also accepted: ")[2])
+
     def test_help_groups_commands_by_task(self):
+        whole = run("help", "--all").stdout
+        for row in TABLES["exits"]:
+            self.assertIn(f" {row['number']}  {row['meaning']}\n", whole)
         sections = {title: re.findall(r"(?m)^  (\S+)", body)
-                    for title, body in re.findall(r"(?m)^(\w.*):\n((?:  [a-z].*\n)+)", run("--help").stdout)}
+                    for title, body in re.findall(r"(?m)^(\w.*):\n((?:  [a-z].*\n)+)", whole)}
         self.assertEqual([(title, name) for title, names in sections.items() for name in names],
-                         [(verb["task"], verb["name"]) for verb in TABLES["verbs"]])
+                         [(verb["task"], verb["name"]) for verb in TABLES["verbs"] if not verb["alias_of"]])
+        self.assertFalse([names for names in sections.values() if {"upgrade", "upgrade-check"} <= set(names)])
         self.assertIn("restore", sections["Back up and restore"])
 
     def test_help_has_the_examples_of_the_man_page(self):
@@ -143,11 +169,13 @@ class Verbs(unittest.TestCase):
         manual = (Path(__file__).resolve().parents[2] / "docs/reference/command-line.md").read_text()
         above = re.search(r"## Confirmation of risky changes\n\n(.*)", manual)[1]
         rows = re.findall(r"(?m)^\| `--force` \| (.*) \| (.*) \|$", manual.replace("Those listed above", above))
-        helps = {verb["name"]: option["text"] for verb in TABLES["verbs"] for option in verb["options"]
-                 if option["name"] == "--force" and not verb["summary"].startswith("alias")}
+        same = {verb["name"]: verb["alias_of"] or verb["name"] for verb in TABLES["verbs"]} | {"switchover": "move"}
+        helps = {same[verb["name"]]: option["text"] for verb in TABLES["verbs"] for option in verb["options"]
+                 if option["name"] == "--force"}
         for check in ("than a majority", "not expected to start", "cannot be paused", "working directory", "by a repair",
                       "disk is missing", "learn of the removal", "replaced"):
-            documented = {name for names, text in rows if check in text for name in re.findall(r"`([a-z-]+)[^`]*`", names)}
+            documented = {same[name] for names, text in rows if check in text
+                          for name in re.findall(r"`([a-z-]+)[^`]*`", names)}
             self.assertTrue(documented, check)
             self.assertEqual({name for name, text in helps.items() if check in text}, documented, check)
 

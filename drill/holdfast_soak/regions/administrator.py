@@ -32,7 +32,8 @@ ADVISING = {"site-unheard": "promote", "no-primary": "promote", "superseded": "r
 def command_of(warning: Json) -> str | None:
     if warning["code"] not in ADVISING:
         return None
-    hinted = re.search(rf"holdfast {ADVISING[warning['code']]} [\w@]+", warning.get("hint") or "")
+    hint = (warning.get("hint") or "").replace("holdfast rebuild", "holdfast recopy")     # the name in `command`
+    hinted = re.search(rf"holdfast {ADVISING[warning['code']]} [\w@]+", hint)
     return warning.get("command") or (hinted[0] if hinted else None)
 
 

@@ -192,7 +192,7 @@ def rows(history: RegionsHistory) -> Iterator[str]:
             and commit.row > history.compared_row for one, start, end in accepted)]:
         yield f"lost-commits: {len(lost)} acknowledged rows are missing without an announcement; {first_of(lost)}"
     if erased := [one for one in history.missing if history.found is not None and one.row not in history.found]:
-        yield f"erased-commits: {len(erased)} acknowledged rows were on no disk before `recopy`; {first_of(erased)}"
+        yield f"erased-commits: {len(erased)} acknowledged rows were on no disk before `rebuild`; {first_of(erased)}"
 
 
 def set_aside(history: RegionsHistory) -> Iterator[str]:

@@ -119,7 +119,7 @@ static void add_instance(json_t *list, const struct hf_instance_spec *instance)
     add(list, "tls-key", instance->tls.key, "the private key of your own certificate",
         "put a new certificate and key on every node, and revoke the old certificate");
     add(list, "tls-key-copy", instance->tls.key[0] ? "/var/lib/holdfast/certificate-*.pem" : "",
-        "the last good copies of your certificates, with their private keys",
+        "the last good versions of your certificates, with their private keys",
         "delete the files, and replace the certificates as above");
     if (engine->is & HF_LOGS_IN)
         add(list, "health-login",
@@ -165,7 +165,7 @@ json_t *hf_removal_secrets(const struct hf_spec *spec, const char *node)
         "new API token");
     /* Each node has its own web.yaml, and the removed node may be down. */
     add(list, "console-key", "/etc/holdfast/web.yaml",
-        "the console's private key, if that file names one, and its copy in "
+        "the console's private key, if that file names one, and a copy of it in "
         "/var/lib/holdfast-web/last-good.pem",
         "revoke the certificate. If other nodes have the same key, give them a new one");
     if (!spec) {

@@ -118,7 +118,7 @@ static void show(const json_t *instance, bool remote, struct hf_strbuf *out)
     if (!json_array_size(ranges))
         hf_strbuf_addf(out, "  recoverable:  %s\n",
                        hf_json_is(instance, "way", "commands")
-                           ? "restore points only; see `holdfast marks`"
+                           ? "restore points only; see `holdfast restore-points`"
                            : "nothing");
     if (hf_json_int(instance, "verified_ms"))
         hf_strbuf_addf(out, "  verified:     %s, %s\n",

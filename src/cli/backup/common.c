@@ -31,7 +31,7 @@ int hf_backup_cluster_order(const char *verb, const char *file, json_t **ret)
                                 file ? text : exported, file ? length : strlen(exported), &spec);
     if (code == HF_EXIT_OK && !spec->cluster.shipping.folder[0]) {
         (void)fprintf(stderr,
-                      "holdfast %s: backups require a backup directory; set backup.folder "
+                      "holdfast %s: backups require a repository; set backup.repository "
                       "in cluster.yaml\n",
                       verb);
         code = HF_EXIT_REFUSED;

@@ -105,7 +105,7 @@ static void take_result(const struct hf_backup_cluster *cluster, json_t *plan,
     if (i != HF_INSTANCE_NONE && cluster->spec->instances[i].copies.site[0])
         warn(plan, "site-pending",
              json_sprintf("the other site still has the previous data; if its members retain "
-                          "that data and you no longer need it, run there: holdfast recopy %s",
+                          "that data and you no longer need it, run there: holdfast rebuild %s",
                           name));
     (void)json_object_set(plan, "operation", json_object_get(operation, "id"));
 }

@@ -379,7 +379,7 @@ static void warn_archive_command(const char *verb, const struct hf_spec *before,
         if (was == HF_INSTANCE_NONE || before->instances[was].ship != HF_SHIP_FOLDER)
             (void)fprintf(
                 stderr,
-                "holdfast %s: warning: `backup: folder` replaces any archive_command of %s "
+                "holdfast %s: warning: `backup: true` replaces any archive_command of %s "
                 "at its next start. To keep an existing archive, use `backup: commands`.\n",
                 verb, is->name);
     }

@@ -215,7 +215,7 @@ void hf_plan_html(const struct hf_plan_report *report, struct hf_strbuf *out)
     hf_strbuf_addf(out,
                    "<h2>Utilisation</h2>\n"
                    "<p class=\"dim\">The bars show normal operation and the worst case after one "
-                   "node failure. The dashed line marks the %d %% of capacity that is reserved for "
+                   "node failure. The dashed line shows the %d %% of capacity that is reserved for "
                    "the operating system.</p>\n",
                    plan->input->reserve);
     hf_plan_svg_bars(plan, out);

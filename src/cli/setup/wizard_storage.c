@@ -100,8 +100,8 @@ size_t hf_wizard_show_storage(const struct hf_wizard_storage *storage)
     (void)printf("%zu free disk%s visible on all nodes.\n"
                  "An instance can use its own LUNs, logical volumes, partitions or NFS exports "
                  "(HOST:/PATH).\n"
-                 "To keep a copy on each node instead (storage: replicated), enter `" REPLICATED
-                 "` as its disk.\n",
+                 "To replicate the data between local disks instead (storage: replicated), enter "
+                 "`" REPLICATED "` as its disk.\n",
                  whole, whole == 1 ? " is" : "s are");
     return whole;
 }

@@ -44,15 +44,15 @@ static void show_schedules(const json_t *shipping, int64_t now_ms,
             hf_json_text(mark, "name"), json_is_object(mark) ? ", " : "none",
             json_is_object(mark) ? hf_time_ago(now_ms - hf_json_int(mark, "time_ms")).text : "");
     if (hf_json_int(drill, "time_ms"))
-        hf_terminal_wrapf(terminal, out, "restore drill: %s %s (restore point %s, on %s, %s)",
+        hf_terminal_wrapf(terminal, out, "restore test: %s %s (restore point %s, on %s, %s)",
                           hf_json_text(drill, "fault")[0] ? "FAILED" : "passed",
                           hf_time_ago(now_ms - hf_json_int(drill, "time_ms")).text,
                           hf_json_text(drill, "mark"), hf_json_text(drill, "node"),
                           hf_time_took(hf_json_int(drill, "took_ms")).text);
     else if (json_is_object(drill))
-        hf_strbuf_add(out, "restore drill: none yet\n");
+        hf_strbuf_add(out, "restore test: none yet\n");
     if (hf_json_text(drill, "progress")[0])
-        hf_terminal_wrapf(terminal, out, "restore drill: %s", hf_json_text(drill, "progress"));
+        hf_terminal_wrapf(terminal, out, "restore test: %s", hf_json_text(drill, "progress"));
 }
 
 static void show_last_gap(const json_t *instance, const struct hf_terminal *terminal,
@@ -223,10 +223,11 @@ void hf_show_marks(const json_t *data, const struct hf_terminal *terminal, struc
     hf_table_render(table, terminal, out);
     hf_table_free(table);
     if (json_array_size(marks))
-        hf_strbuf_addf(out, "%zu of %lld shown; for restore instructions: holdfast marks NAME\n",
-                       json_array_size(marks), (long long)hf_json_int(data, "total"));
+        hf_strbuf_addf(
+            out, "%zu of %lld shown; for restore instructions: holdfast restore-points NAME\n",
+            json_array_size(marks), (long long)hf_json_int(data, "total"));
     else
-        hf_strbuf_add(out, "no restore points yet; to create one: holdfast mark NAME\n");
+        hf_strbuf_add(out, "no restore points yet; to create one: holdfast restore-point NAME\n");
     add_list("unreadable restore points: ", json_object_get(data, "unread"), ", ", out);
 }
 

@@ -21,7 +21,7 @@ const char *hf_verb_task_title(enum hf_verb_task task)
 {
     static const char *const titles[HF_TASKS] = {
         [HF_TASK_MONITOR] = "Monitor the cluster",
-        [HF_TASK_OPERATE] = "Start, stop and move instances",
+        [HF_TASK_OPERATE] = "Start, stop, move and upgrade instances",
         [HF_TASK_MAINTAIN] = "Maintain nodes",
         [HF_TASK_REPLICATE] = "Manage replicas",
         [HF_TASK_BACK_UP] = "Back up and restore",
@@ -34,27 +34,36 @@ const char *hf_verb_task_title(enum hf_verb_task task)
     return titles[task];
 }
 
-static void add_task(enum hf_verb_task task, struct hf_strbuf *out)
+static void add_task(enum hf_verb_task task, bool all, struct hf_strbuf *out)
 {
     size_t count = 0;
     const struct hf_verb *verbs = hf_verbs(&count);
-    hf_strbuf_addf(out, "\n%s:\n", hf_verb_task_title(task));
+    if (all)
+        hf_strbuf_addf(out, "\n%s:\n", hf_verb_task_title(task));
     for (size_t i = 0; i < count; i++)
-        if (verbs[i].task == task)
+        if (verbs[i].task == task && !verbs[i].alias_of && (all || verbs[i].everyday))
             hf_strbuf_addf(out, "  %-15s %s\n", verbs[i].name, verbs[i].summary);
 }
 
-static int help_all(void)
+static int list_commands(bool all)
 {
     struct hf_strbuf HF_STRBUF_CLEANUP out;
     hf_strbuf_init(&out);
     hf_strbuf_add(&out, "holdfast - high availability cluster manager for database servers\n\n"
                         "usage: holdfast COMMAND [ARGUMENTS]\n");
+    if (!all)
+        hf_strbuf_add(&out, "\nTo create your first cluster, run as root on its first node:\n"
+                            "  holdfast setup    # asks for the nodes and databases\n"
+                            "  holdfast status   # shows the result\n"
+                            "\nEveryday commands:\n");
     for (enum hf_verb_task task = 0; task < HF_TASKS; task++)
-        add_task(task, &out);
+        add_task(task, all, &out);
     hf_strbuf_add(&out, "\nFor options and examples, run holdfast help COMMAND. For details, see "
                         "man holdfast-COMMAND.\n");
-    add_exits(&out);
+    if (all)
+        add_exits(&out);
+    else
+        hf_strbuf_add(&out, "For all commands and the exit codes, run holdfast help --all.\n");
     return hf_answer_print(&out);
 }
 
@@ -110,17 +119,21 @@ void hf_verb_help(const struct hf_verb *verb, struct hf_strbuf *out)
 
 int verb_help(int argc, char **argv)
 {
-    if (argc > 1 && strcmp(argv[1], "--json") == 0) {
-        argc--;
-        argv++;
+    bool all = false;
+    for (; argc > 1; argc--, argv++) {
+        if (strcmp(argv[1], "--all") == 0)
+            all = true;
+        else if (strcmp(argv[1], "--json") != 0)
+            break;
     }
     if (argc < 2)
-        return help_all();
+        return list_commands(all);
     const struct hf_verb *verb = hf_verbs_find(argv[1]);
     if (!verb) {
         const struct hf_verb *near = hf_verbs_nearest(argv[1]);
         return hf_answer_usage("help", "unknown command '%s'; %s%s%s", argv[1],
-                               near ? "did you mean " : "run holdfast help to list the commands",
+                               near ? "did you mean "
+                                    : "run holdfast help --all to list the commands",
                                near ? near->name : "", near ? "?" : "");
     }
     struct hf_strbuf HF_STRBUF_CLEANUP out;

@@ -1,4 +1,5 @@
-/* holdfast mark and marks. The second also works from a file, without any daemon. */
+/* holdfast restore-point and restore-points. The second also works from a file, without a daemon.
+ */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -105,7 +106,7 @@ static void await_archived(json_t *mark)
     }
 }
 
-int verb_mark(int argc, char **argv)
+int verb_restore_point(int argc, char **argv)
 {
     struct hf_options options;
     struct hf_error error;
@@ -135,16 +136,17 @@ int verb_mark(int argc, char **argv)
     for (size_t i = 0; code == HF_EXIT_OK && i < json_array_size(list); i++)
         if (!hf_json_bool(json_array_get(list, i), "shipped")) {
             (void)fprintf(stderr,
-                          "holdfast mark: the restore point is not usable until its transaction "
-                          "log is archived. Run `holdfast status` to check archiving.\n");
+                          "holdfast %s: the restore point is not usable until its transaction "
+                          "log is archived. Run `holdfast status` to check archiving.\n",
+                          argv[0]);
             code = HF_EXIT_TIMED_OUT;
         }
     return code;
 }
 
-int verb_restore_point(int argc, char **argv)
+int verb_mark(int argc, char **argv)
 {
-    return verb_mark(argc, argv);
+    return verb_restore_point(argc, argv);
 }
 
 static int list_marks(const char *verb, const struct hf_options *options, json_t *ret)
@@ -157,8 +159,9 @@ static int list_marks(const char *verb, const struct hf_options *options, json_t
     int code =
         options->file ? hf_backup_need_root(verb) : hf_answer_get(json_incref(asked), &reply);
     if (code == HF_EXIT_UNREACHABLE)
-        (void)fprintf(stderr,
-                      "  If the cluster is not running: holdfast marks --file cluster.yaml\n");
+        (void)fprintf(
+            stderr,
+            "  If the cluster is not running: holdfast restore-points --file cluster.yaml\n");
     if (code == HF_EXIT_OK && !options->file)
         (void)json_object_update(ret, json_object_get(reply, "data"));
     if (code != HF_EXIT_OK || !options->file ||
@@ -169,7 +172,7 @@ static int list_marks(const char *verb, const struct hf_options *options, json_t
     return hf_job_list(&ship, ret) < 0 ? hf_backup_fail(verb, "%s", ship.error.text) : HF_EXIT_OK;
 }
 
-int verb_marks(int argc, char **argv)
+int verb_restore_points(int argc, char **argv)
 {
     struct hf_options options;
     json_auto_t *data = json_object();
@@ -186,4 +189,9 @@ int verb_marks(int argc, char **argv)
     else
         hf_show_marks(data, &terminal, &out);
     return options.json ? print_json(data) : hf_answer_print(&out);
+}
+
+int verb_marks(int argc, char **argv)
+{
+    return verb_restore_points(argc, argv);
 }

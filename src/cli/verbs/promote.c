@@ -1,5 +1,5 @@
 /*
- * holdfast promote, demote and recopy. The daemon says what each would do, and what of that has to
+ * holdfast promote, demote and rebuild. The daemon says what each would do, and what of that has to
  * be said back; it takes the command only with exactly those words.
  */
 #include <poll.h>
@@ -21,7 +21,8 @@
 
 struct command {
     const char *verb, *doing;
-    const char *lose; /* NULL = nothing is accepted */
+    const char *request; /* the verb of the control protocol; NULL = the same */
+    const char *lose;    /* NULL = nothing is accepted */
     bool failover, switchover;
     char typed[TYPED_MAX], member[TYPED_MAX];
     struct hf_options options;
@@ -29,7 +30,8 @@ struct command {
 
 static json_t *request_of(const struct command *command)
 {
-    return json_pack("{s:s, s:s, s:s*, s:o*, s:o*, s:o*, s:o*}", "verb", command->verb, "instance",
+    return json_pack("{s:s, s:s, s:s*, s:o*, s:o*, s:o*, s:o*}", "verb",
+                     command->request ? command->request : command->verb, "instance",
                      command->options.arguments[0], "lose", command->lose, "anyway",
                      command->options.anyway ? json_true() : NULL, "force",
                      command->options.force ? json_true() : NULL, "failover",
@@ -222,9 +224,9 @@ int verb_demote(int argc, char **argv)
     return code == HF_EXIT_OK ? run(&command) : code;
 }
 
-int verb_recopy(int argc, char **argv)
+int verb_rebuild(int argc, char **argv)
 {
-    struct command command = {.verb = "recopy", .doing = "rebuilding"};
+    struct command command = {.verb = "rebuild", .request = "recopy", .doing = "rebuilding"};
     int code = parse(argc, argv, HF_OPTION_YES, &command);
     if (code == HF_EXIT_OK && command.options.yes)
         command.lose = command.options.arguments[0];

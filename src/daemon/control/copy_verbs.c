@@ -27,7 +27,7 @@ static json_t *refuse_blocked_rebuild(const struct hf_copy_ask *ask)
 {
     char hint[HF_ERROR_TEXT_MAX];
     (void)snprintf(hint, sizeof(hint),
-                   "Run `holdfast offline %s` to release the commits, then `holdfast recopy %s`.",
+                   "Run `holdfast offline %s` to release the commits, then `holdfast rebuild %s`.",
                    ask->name, ask->name);
     return hf_control_errorf(
         hf_reason_word(HF_REASON_CONFIG_RUNNING), hint,
@@ -41,7 +41,7 @@ static json_t *refuse_without_leader(const struct hf_copy_ask *ask)
     char hint[HF_ERROR_TEXT_MAX];
     (void)snprintf(hint, sizeof(hint),
                    "To let all members with retained data rejoin the other site, run: "
-                   "holdfast recopy %s",
+                   "holdfast rebuild %s",
                    ask->state->spec.instances[hf_copy_root(ask->state, ask->i)].name);
     return hf_control_errorf(hf_reason_word(HF_REASON_WAITS_FOR), hint,
                              "cannot rebuild %s: no member replicates from the other site",
@@ -165,7 +165,7 @@ static json_t *refuse_unaccepted(struct hf_copy_ask *ask)
     const char *given = ask->request->lose;
     char hint[HF_ERROR_TEXT_MAX];
     if (ask->request->verb == HF_CONTROL_RECOPY)
-        (void)snprintf(hint, sizeof(hint), "To confirm, run: holdfast recopy %s --yes", ask->name);
+        (void)snprintf(hint, sizeof(hint), "To confirm, run: holdfast rebuild %s --yes", ask->name);
     else if (ask->source_stopped)
         (void)snprintf(hint, sizeof(hint), "To confirm, run: holdfast promote %s%s --yes",
                        ask->name, hf_state_has_majority(ask->state) ? "" : " --force");

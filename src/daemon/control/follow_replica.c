@@ -26,7 +26,7 @@ static json_t *promoted(const struct hf_control_follow *follow, const struct hf_
     if (follow->leader != i && state->instances[follow->leader].copy.role == HF_COPY_KEPT)
         hf_strbuf_addf(
             &text,
-            "; the data of %s is retained; run 'holdfast recopy %s' to rebuild it as a replica",
+            "; the data of %s is retained; run 'holdfast rebuild %s' to rebuild it as a replica",
             former, former);
     else if (follow->leader != i)
         hf_strbuf_addf(&text,

@@ -90,7 +90,7 @@ static json_t *end_of_retention(const struct hf_state *state, uint16_t root, uin
     return done(state, leader,
                 json_sprintf("%s is stopped and keeps its data. If neither site accepts writes, "
                              "promote one of them. To replicate from the other site once it "
-                             "does, run: holdfast recopy %s",
+                             "does, run: holdfast rebuild %s",
                              name_of(state, leader), state->spec.instances[root].name));
 }
 

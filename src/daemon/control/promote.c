@@ -269,7 +269,7 @@ static json_t *adopt(struct hf_copy_ask *ask)
             "cannot promote %s: no stopped database was found in %s", ask->name, data);
     hf_strbuf_addf(&ask->text,
                    "The database of %s (%s) will become the primary. Other databases are retained "
-                   "until you run `holdfast recopy`.",
+                   "until you run `holdfast rebuild`.",
                    ask->name, data);
     if (ask->site[0]) {
         (void)snprintf(ask->loss.typed, sizeof(ask->loss.typed), "all at the other site");

@@ -118,7 +118,7 @@ static void advise(const struct of *of, unsigned k, struct hf_strbuf *hint)
         hf_strbuf_add(hint, "To continue with less redundancy and keep that data, ");
         say_lower_required(of, hint);
         if (of->advice.verb == HF_VERB_RECOPY)
-            hf_strbuf_addf(hint, " If the data is not needed, also run: holdfast recopy %s",
+            hf_strbuf_addf(hint, " If the data is not needed, also run: holdfast rebuild %s",
                            spec->instances[retained].name);
         else
             hf_strbuf_add(hint, " To recover or discard it, see docs/how-to/retained-data.md.");

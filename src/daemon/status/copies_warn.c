@@ -96,7 +96,7 @@ static void warn_kept(const struct of *of)
         (void)snprintf(text, sizeof(text),
                        "Free space and run `holdfast online %s`, which sets the data aside and "
                        "rebuilds the member. Or save any commits that you need "
-                       "(docs/how-to/retained-data.md), and discard the data: holdfast recopy %s",
+                       "(docs/how-to/retained-data.md), and discard the data: holdfast rebuild %s",
                        of->name,
                        hf_copy_is_standby(of->state, of->i)
                            ? of->state->spec.instances[of->members[0]].name
@@ -105,13 +105,13 @@ static void warn_kept(const struct of *of)
     } else if (hf_copy_is_standby(of->state, of->i)) {
         (void)snprintf(text, sizeof(text),
                        "Save any commits that you need (docs/how-to/retained-data.md). To discard "
-                       "them and replicate again, run: holdfast recopy %s",
+                       "them and replicate again, run: holdfast rebuild %s",
                        of->state->spec.instances[of->members[0]].name);
         command.instance = of->members[0];
     } else if (rejoins) {
         (void)snprintf(text, sizeof(text),
                        "Repair the disk. The instance rejoins as a replica when the primary's node "
-                       "can read that disk. If it does not, run: holdfast recopy %s",
+                       "can read that disk. If it does not, run: holdfast rebuild %s",
                        of->name);
     } else {
         (void)hf_hint_text(superseded || own ? reason : &kept, &of->state->spec, of->i, text,

@@ -316,7 +316,7 @@ bool hf_other_site_explain_vacancy(const struct hf_status_input *input, uint16_t
         hf_strbuf_addf(
             hint,
             "%sSave any commits that the other site lacks (docs/how-to/retained-data.md). To "
-            "discard them and replicate from that site, run: holdfast recopy %s",
+            "discard them and replicate from that site, run: holdfast rebuild %s",
             first_step(input, retained), name);
     else
         hf_strbuf_addf(hint,

@@ -68,7 +68,7 @@ static bool write_command(const struct hf_status_input *input, struct hf_advice 
         [HF_VERB_OFFLINE] = {"offline", " --yes --no-wait"}, /* a hung server may never stop */
         [HF_VERB_PROMOTE] = {"promote", ""},
         [HF_VERB_FAILOVER] = {"promote", " --failover"},
-        [HF_VERB_RECOPY] = {"recopy", " --yes"},
+        [HF_VERB_RECOPY] = {"recopy", " --yes"}, /* only in JSON; every release has this name */
         [HF_VERB_RESUME] = {"resume", ""},
         [HF_VERB_MAINTENANCE_OFF] = {"maintenance off", ""},
     };
@@ -181,9 +181,9 @@ static enum hf_repair explain_repair(const struct hf_status_input *input, uint16
                            "Holdfast is about to set the replica's data aside and rebuild it."},
         [HF_REPAIR_QUEUED] =
             {"queued",
-             "Holdfast rebuilds the replica when the copy of another member is complete."},
+             "Holdfast rebuilds the replica when the rebuild of another member is complete."},
         [HF_REPAIR_NEEDED] = {"needed", "Holdfast does not rebuild the replica while commits need "
-                                        "it, because they would block during the copy."},
+                                        "it, because they would block during the rebuild."},
         [HF_REPAIR_NO_SPACE] =
             {"no-space",
              "Holdfast rebuilds the replica when a second copy of the data fits on its disk."},
@@ -220,7 +220,7 @@ void hf_remedy_offer_rebuild(const struct hf_status_input *input, uint16_t repli
         (void)json_object_set_new(
             warning, "hint",
             json_sprintf(
-                "%s%sIf the problem persists, erase and rebuild the replica: holdfast recopy %s",
+                "%s%sIf the problem persists, erase and rebuild the replica: holdfast rebuild %s",
                 hint, hint[0] ? " " : "", input->state->spec.instances[replica].name));
 }
 

@@ -171,7 +171,8 @@ static void warn_instance(const struct hf_status_input *input, json_t *list, uin
                          hf_json_text(first, "file"), hf_json_text(first, "problem"),
                          json_array_size(damaged) > 1 ? ", and other files are damaged too" : ""),
               "instance", name,
-              "Check the backup storage. `holdfast marks` shows the affected restore points. "
+              "Check the backup storage. `holdfast restore-points` shows the affected restore "
+              "points. "
               "Holdfast takes a new base backup if the newest one is affected.");
     else if (hf_json_text(tidy, "corrupt")[0])
         about(hf_warning(list, HF_WARNING_BACKUP_DAMAGED,
@@ -207,7 +208,7 @@ static void warn_instance(const struct hf_status_input *input, json_t *list, uin
         about(hf_warning(list, HF_WARNING_SHIPPING_ROOM,
                          "%s: the archive directory has only %s free", name,
                          hf_size((double)hf_json_int(look, "free_bytes")).text),
-              "instance", name, "Free up space in backup.folder, or shorten backup.keep.");
+              "instance", name, "Free up space in backup.repository, or shorten backup.retention.");
 }
 
 /* The member reports its backlog. If it cannot, the primary still sees the member's note. */
@@ -298,10 +299,11 @@ void hf_warn_shipping(const struct hf_status_input *input, json_t *list)
                          hf_json_text(schedule, "fault")),
               "node", hf_json_text(schedule, "node"), "Holdfast retries within a minute.");
     if (spec->drill_ms && hf_json_text(drill, "fault")[0])
-        about(hf_warning(list, HF_WARNING_DRILL_FAILED, "the restore drill %s: %s",
-                         json_object_get(drill, "mark") ? "failed" : "cannot run",
-                         hf_json_text(drill, "fault")),
-              "node", hf_json_text(drill, "node"),
-              "A real restore might fail too; test one with `holdfast restore`. The drill is "
-              "repeated within an hour.");
+        about(
+            hf_warning(list, HF_WARNING_DRILL_FAILED, "the restore test %s: %s",
+                       json_object_get(drill, "mark") ? "failed" : "cannot run",
+                       hf_json_text(drill, "fault")),
+            "node", hf_json_text(drill, "node"),
+            "A real restore might fail too; test one with `holdfast restore`. The restore test is "
+            "repeated within an hour.");
 }

@@ -23,7 +23,7 @@ static void warn_older(const struct hf_status_input *input, json_t *list, uint16
     json_t *warning =
         hf_warning(list, HF_WARNING_DATA_OLDER, "%s " STARTED_OLDER, spec->instances[i].name);
     hf_warning_hint(warning, "This is expected after a restore; rebuild any replicas with holdfast "
-                             "recopy. Otherwise, take the instance offline and check its disks. "
+                             "rebuild. Otherwise, take the instance offline and check its disks. "
                              "This warning lasts 15 minutes.");
     (void)json_object_set_new(warning, "instance", hf_json_instance(spec, i));
     (void)json_object_set_new(warning, "since_ms", json_integer((json_int_t)since_ms));

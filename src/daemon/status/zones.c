@@ -64,7 +64,7 @@ static struct hf_advice advise_one_site(const struct hf_state *state, uint16_t p
     if (remote && !(remote & ~retained)) {
         hf_strbuf_addf(hint,
                        "The members at the other sites are stopped with their data retained. To "
-                       "discard that data and use one again, run: holdfast recopy %s",
+                       "discard that data and use one again, run: holdfast rebuild %s",
                        state->spec.instances[members[__builtin_ctz(remote)]].name);
         return (struct hf_advice){.verb = HF_VERB_RECOPY,
                                   .instance = members[__builtin_ctz(remote)]};

@@ -139,7 +139,7 @@ static const struct hint hints[] = {
     {HF_REASON_COPY_NO_REPLAY,
      "Run `holdfast status` to see the error, and whether the replica is rebuilt automatically."},
     {HF_REASON_COPY_CRASH_UNSAFE,
-     "If the replica does not start again, take it offline and run holdfast recopy."},
+     "If the replica does not start again, take it offline and run holdfast rebuild."},
     {HF_REASON_COPY_SILENT, "The replica is synchronized again automatically when it catches up."},
     {HF_REASON_COPY_DEFIED, "Remove the setting that disables synchronous commits from {other}; "
                             "`holdfast status` shows which one."},
@@ -147,21 +147,21 @@ static const struct hint hints[] = {
      "{other} is missing acknowledged commits that only this replica has. Recover them from the "
      "replica's disk, or make the replica the primary: holdfast offline {other}; holdfast promote "
      "{instance}. Check the write cache of the primary's array. To discard those commits, run: "
-     "holdfast recopy {instance}"},
+     "holdfast rebuild {instance}"},
     {HF_REASON_COPY_FORKED,
      "Extract the rows that you need, or make the replica the primary "
-     "(docs/how-to/retained-data.md). To discard its data, run: holdfast recopy {instance}"},
+     "(docs/how-to/retained-data.md). To discard its data, run: holdfast rebuild {instance}"},
     {HF_REASON_COPY_FOREIGN, "Check that this is the right disk. If the primary was upgraded, set "
                              "the same engine.version. If the data is not needed, run: "
-                             "holdfast recopy {instance}"},
+                             "holdfast rebuild {instance}"},
     {HF_REASON_SUPERSEDED, "If it does not rejoin when its disk is back, and its data is not "
-                           "needed, run `holdfast recopy {instance}`. To switch back once it is "
+                           "needed, run `holdfast rebuild {instance}`. To switch back once it is "
                            "synchronized, run: holdfast promote {instance}"},
     {HF_REASON_OTHER_SITE_SERVES,
      "If the other site was not promoted, promote this one again to keep every commit. Recover "
      "from the disk any writes that did "
      "not reach the other site. Then, to rebuild the instance as a replica of that site, run: "
-     "holdfast recopy {instance}"},
+     "holdfast rebuild {instance}"},
     {HF_REASON_NO_COPY,
      "`holdfast status` lists the replicas. To add one, set engine.follows in cluster.yaml."},
     {HF_REASON_IS_STANDBY,
@@ -211,13 +211,13 @@ static const struct hint member_hints[] = {
     {HF_REASON_STOP_STUCK, "If the cleanup does not finish, reboot {node}."},
     {HF_REASON_COPY_FOREIGN,
      "{device} on that node has other data, which Holdfast has not changed. Save it if you need "
-     "it. To erase it and build the replica, run: holdfast recopy {instance}"},
+     "it. To erase it and build the replica, run: holdfast rebuild {instance}"},
     {HF_REASON_OTHER_SITE_SERVES,
      "Save any commits that did not reach the other site (docs/how-to/retained-data.md). "
      "`holdfast status` shows the command that rejoins that site."},
     {HF_REASON_SUPERSEDED, "{device} on that node might have commits that the new primary lacks. "
                            "Recover those that you need (docs/how-to/retained-data.md). Then run: "
-                           "holdfast recopy {instance}"},
+                           "holdfast rebuild {instance}"},
 };
 
 /* The first command of each hint that changes something, if the core has a dry run for it. */

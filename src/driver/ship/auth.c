@@ -42,7 +42,7 @@ static json_t *new_mac(const char *path, const void *data, size_t size, struct h
     if (tag.hex[0])
         return json_pack("{s:o}", MAC, json_sprintf("%s:%s", key.text, tag.hex));
     if (hf_access_recipient(error))
-        hf_error_set(error, "cannot authenticate %s: it is not in backup.folder", path);
+        hf_error_set(error, "cannot authenticate %s: it is not in backup.repository", path);
     return NULL;
 }
 

@@ -129,12 +129,12 @@ static int judge(struct hf_ship *ship, reader *read, struct hf_ownership *found)
     if (r < 0 || hf_owner_admits(ship->order, found))
         return r;
     const char *node = hf_json_text(found->owner, "node");
-    (void)hf_ship_fail(ship,
-                       "%s belongs to another cluster%s%s, so this cluster does not archive. For a "
-                       "test cluster, change backup.folder or remove the instance's `backup` key. "
-                       "If it replaces the other one, run `holdfast backup %s --take-over`",
-                       ship->home, node[0] ? ", which has a node at " : "", node,
-                       basename(ship->home));
+    (void)hf_ship_fail(
+        ship,
+        "%s belongs to another cluster%s%s, so this cluster does not archive. For a "
+        "test cluster, change backup.repository or remove the instance's `backup` key. "
+        "If it replaces the other one, run `holdfast backup %s --take-over`",
+        ship->home, node[0] ? ", which has a node at " : "", node, basename(ship->home));
     return -EPERM;
 }
 
@@ -222,6 +222,6 @@ int hf_owner_check_cluster(struct hf_ship *ship, const char *home)
         return r;
     return hf_ship_fail(ship,
                         "%s belongs to another cluster, which archives %s. Give this cluster its "
-                        "own name or backup.folder",
+                        "own name or backup.repository",
                         home, instance);
 }

@@ -38,7 +38,7 @@ def test_array_loses_its_power(world):
         _promoted(world, copy, client, since)
         world.wait(source, "is kept", role="kept")
         refused = world.cluster.attempt("db3", "online", source.name)
-        expect(refused.rc != 0 and "recopy" in refused.err, f"what was superseded does not serve: {refused}")
+        expect(refused.rc != 0 and "holdfast rebuild" in refused.err, f"what was superseded does not serve: {refused}")
         world.lab.power_on(source.array)
         world.wait_safe(source)
         expect(was_rewound(world, source.name), "the former primary rejoins automatically with pg_rewind")

@@ -40,7 +40,7 @@ def test_copy_takes_the_place_of_a_lost_disk(world):
         family.wait("orders", "is kept", role="kept", owner=None)
         refused = family.attempt("online", "orders")
         expect(refused.rc == REFUSED and family.refusal("online", instance="orders") == "is-kept" and
-               "recopy" in refused.err, f"the former primary does not start: {refused}")
+               "holdfast rebuild" in refused.err, f"the former primary does not start: {refused}")
         world.lab.renew(family.lun("orders"))
         family.wait_safe("orders")      # it rejoins by itself
         world.cluster.apply(family.yaml())

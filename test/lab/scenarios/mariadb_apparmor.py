@@ -100,7 +100,8 @@ def _restore(world, orders, yaml):
     world.node("db1").put(f"{yaml}    backup: folder\nbackup: {{folder: {BACKUPS}}}\n"
                           f"marks: {{every: 24h, drill: 168h, scratch: {SCRATCH}}}\n", YAML)
     applied = world.cluster.attempt("db1", "apply", YAML, "--yes", timeout=SLOW_S)
-    expect(applied.rc == 0 and "marks.scratch" in applied.err, f"apply warns about the scratch directory: {applied}")
+    expect(applied.rc == 0 and "backup.restore_test.directory" in applied.err,
+           f"apply warns about the scratch directory: {applied}")
     world.cluster.run(primary, "offline", f"orders@{next(node for node in MEMBERS if node != primary)}", "--yes",
                       timeout=SLOW_S)
     world.cluster.run(primary, "restart", "orders", timeout=SLOW_S)

@@ -150,7 +150,7 @@ def test_regions_emergency_promotion(world):
             expect(all(one["phase"] != "online" or one["copy"]["role"] != "primary" for one in east.states().values()),
                    "the former primary does not serve")
         east.wait_retained()
-        expect("holdfast recopy orders" in "".join(east.warnings().values()), f"status names it: {east.warnings()}")
+        expect("holdfast rebuild orders" in "".join(east.warnings().values()), f"status names it: {east.warnings()}")
         expect(world.in_node(primary, f"grep -rqa only_east {DATA}/pg_wal", check=False).rc == 0,
                "the commits that the other region lacks are retained")
         start, end = east.wait(lambda: re.findall(r"\b0/[0-9A-F]+", east.warnings().get("superseded", "")),
@@ -321,7 +321,7 @@ def test_regions_restore_and_upgrade(world):
     refusal = west.attempt("db4", "upgrade", "orders", "--to", "17", "--yes")
     expect(refusal.rc != 0 and "standby" in refusal.err, f"a standby's data is not replaced: {refusal}")
     with set_aside.no_space_for_a_copy(world, *west.nodes):
-        expect("holdfast recopy orders" in east.holdfast("restore", "orders", "--in-place", "--yes", "--to", target),
+        expect("holdfast rebuild orders" in east.holdfast("restore", "orders", "--in-place", "--yes", "--to", target),
                "the report names the step at the other site")
         # The command also covers the members that are not retained yet.
         west.wait(lambda: "kept" in [one["copy"]["role"] for one in west.states().values()], "a member is retained")

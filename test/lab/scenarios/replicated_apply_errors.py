@@ -114,7 +114,7 @@ def _lasting_errors(orders):
     _refused(orders, primary, "move", "orders", replicas[1])
     _warning(orders, primary, "copy-apply-lag")
     for node in replicas:
-        _warning(orders, primary, "cannot apply", "no-space", f"recopy orders@{node}")
+        _warning(orders, primary, "cannot apply", "no-space", f"holdfast rebuild orders@{node}")
     expect(orders.insert(primary, "late"), "commits continue")
     _refused(orders, primary, "restart", "orders", "--dry-run")
     _refused(orders, primary, "restart", "orders")
@@ -160,14 +160,14 @@ def _broken_replicas_restart(orders):
     primary, replicas = orders.wait_healthy(), orders.replicas()
     _break(orders, primary, replicas, "second")
     for node in replicas:
-        _warning(orders, primary, "Duplicate key name", "repeated", f"recopy orders@{node}")
+        _warning(orders, primary, "Duplicate key name", "repeated", f"holdfast rebuild orders@{node}")
     expect(orders.insert(primary, "before"), "commits continue")
     for node in replicas:
         orders.run("restart", f"orders@{node}", "--force")
     if orders.kind == "mysql":
         expect(orders.insert(primary, "restarted"), "a restarted replica acknowledges again")
     for node in replicas:
-        _warning(orders, primary, "Duplicate key name", "repeated", f"recopy orders@{node}")
+        _warning(orders, primary, "Duplicate key name", "repeated", f"holdfast rebuild orders@{node}")
     expect(_rebuilds(orders, primary) == 2, "an error that recurs causes no further rebuild")
     for node in replicas:
         _remove_set_aside(orders, node)

@@ -127,7 +127,7 @@ def _skipping_replica_is_not_synchronized(orders, method):
     statements = _skip(orders, primary, method)
     # A statement fails if Holdfast has just restarted replication.
     wait_until(lambda: orders.attempt(skipping, statements).rc == 0, DEADLINE_S, "the change is skipped")
-    _warning(orders, primary, f"orders@{skipping}", "skip changes", "no-space", "recopy")
+    _warning(orders, primary, f"orders@{skipping}", "skip changes", "no-space", "holdfast rebuild")
     wait_until(lambda: not orders.members()[skipping]["copy"]["safe"], DEADLINE_S, "it is not synchronized")
     expect(orders.cluster.attempt(primary, "move", "orders", skipping).rc, "a switchover to it is refused")
     orders.world.in_node(skipping, f"rm {DATA}/{LARGE}")

@@ -415,7 +415,7 @@ static void small_verbs(void **unused)
     assert_string_equal(said.out, "{\n  \"time_ms\": 5\n}\n");
     said = run("help move", NULL);
     assert_non_null(strstr(said.out, "usage: holdfast move INSTANCE [NODE]"));
-    said = run("help", NULL);
+    said = run("help --all", NULL);
     assert_non_null(strstr(said.out, "  7  a file is invalid"));
 }
 

@@ -456,7 +456,7 @@ static json_t *begin_list(struct hf_host *host, uint64_t connection,
         if (++list == backups->lists + LISTS)
             return hf_control_error("busy", "too many requests are reading the archive directory",
                                     "Try again. If the error persists, check whether the mount of "
-                                    "backup.folder is hung.");
+                                    "backup.repository is hung.");
     json_t *input = hf_order_cluster(&hf_core_state(host->core)->spec);
     (void)json_object_update_new(
         input, json_pack("{s:s, s:i}", "mark", request->mark, "count", (int)request->count));
@@ -478,8 +478,8 @@ static void command(struct hf_host *host, uint64_t connection,
     else if (!hf_core_state(host->core)->spec.cluster.shipping.folder[0])
         refusal =
             hf_control_error("no-marks", "no archive directory is configured for restore points",
-                             "Set backup.folder in cluster.yaml, and set `backup` for each "
-                             "instance. See man holdfast-marks.");
+                             "Set backup.repository in cluster.yaml, and set `backup` for each "
+                             "instance. See man holdfast-restore-points.");
     else if (!activate(host))
         refusal = hf_control_error("busy", "out of memory", NULL);
     else if (request->verb == HF_CONTROL_MARK)

@@ -152,6 +152,6 @@ bool hf_mariadb_transfer(const struct hf_driver_request *request,
                                 .began_ms = hf_monotonic_ms()};
     int r = hf_copy_data_pipe(request, writer, input, reader, watch, &transfer, error);
     if (r == -EHOSTDOWN)
-        hf_error_set(error, "the primary restarted or stopped responding during the copy");
+        hf_error_set(error, "the primary restarted or stopped responding during the rebuild");
     return r == 0;
 }

@@ -260,7 +260,8 @@ int hf_postgresql_import_site_config(const struct hf_driver_request *request, bo
     if (hf_postgresql_has_file(engine, SITE_CONFIG "/" MAIN_FILE))
         return hf_postgresql_import_from(request, request, brought.text, error);
     hf_error_set(error,
-                 "the copy has no " MAIN_FILE "; copy the other server's configuration directory "
+                 "the copied data has no " MAIN_FILE
+                 "; copy the other server's configuration directory "
                  "to %s on this node, owned by %s",
                  brought.text, engine->user);
     return -ENOENT;

@@ -247,6 +247,6 @@ void hf_apparmor_check_restores(const struct hf_driver_request *request, const c
         hf_apparmor_check_directory(&apparmor, "the work directory of an in-place restore", beside,
                                     out);
     if (scratch[0])
-        hf_apparmor_check_directory(&apparmor, "marks.scratch, so the restore drill fails", scratch,
-                                    out);
+        hf_apparmor_check_directory(
+            &apparmor, "backup.restore_test.directory, so the restore test fails", scratch, out);
 }

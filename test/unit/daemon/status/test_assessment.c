@@ -37,11 +37,11 @@ static void a_crash_loop_does_not_suggest_erasing_a_voter(void **unused)
     become_healthy();
     report_figure(figures, DB2, "position", 1);
     json_object_set_new(json_object_get(figures, "orders@db2"), "source_serves", json_true());
-    assert_null(strstr(advice("copy-cut-off", "hint"), "recopy"));
+    assert_null(strstr(advice("copy-cut-off", "hint"), "holdfast rebuild"));
     json_object_set_new(json_object_get(figures, "orders@db2"), "apply_fails", json_true());
-    assert_non_null(strstr(advice("copy-cut-off", "hint"), "holdfast recopy orders@db2"));
+    assert_non_null(strstr(advice("copy-cut-off", "hint"), "holdfast rebuild orders@db2"));
     state->instances[slot(DB1)].since_ms = input.wall_ms - 5000;
-    assert_null(strstr(advice("copy-cut-off", "hint"), "recopy"));
+    assert_null(strstr(advice("copy-cut-off", "hint"), "holdfast rebuild"));
     state->instances[ORDERS].copy.standby = true;
     state->instances[slot(DB1)].copy.role = HF_COPY_FOLLOWS;
     enter(DB1, HF_STRANDED);
@@ -57,7 +57,7 @@ static void expect_rebuild(uint64_t said, const char *word, bool by_hand)
     report_figure(figures, DB2, "said", (json_int_t)(HF_SAID_NO_REPLAY | HF_SAID_DRIFTED | said));
     json_object_set_new(json_object_get(figures, "orders@db2"), "apply_fails", json_true());
     assert_string_equal(advice("copy-cut-off", "rebuild"), word);
-    assert_int_equal(strstr(advice("copy-cut-off", "hint"), "holdfast recopy orders@db2") != NULL,
+    assert_int_equal(strstr(advice("copy-cut-off", "hint"), "holdfast rebuild orders@db2") != NULL,
                      by_hand);
     input.figures = NULL;
 }
@@ -355,7 +355,7 @@ static void retained_data_is_given_up_only_after_a_stated_loss(void **unused)
     assert_string_equal(advice("commits-wait", "command"), "holdfast recopy orders@db1 --yes");
     promotion->reason.number = HF_NO_LOSS_STATED;
     assert_string_equal(advice("commits-wait", "command"), "");
-    assert_null(strstr(advice("commits-wait", "hint"), "recopy"));
+    assert_null(strstr(advice("commits-wait", "hint"), "holdfast rebuild"));
 }
 
 static void a_stopped_primary_in_maintenance_mode_has_a_command(void **unused)

@@ -143,7 +143,7 @@ static void the_name_and_address_go_with_a_promotion(void **unused)
     assert_true(is_primary_on_db2("msgbox") && is_primary_on_db2("standby"));
     assert_string_equal(str(instance("standby"), "address"), "10.77.0.101");
     assert_true(json_is_null(json_object_get(instance("msgbox"), "address")));
-    HAS(warning("superseded"), "hint", "holdfast recopy msgbox");
+    HAS(warning("superseded"), "hint", "holdfast rebuild msgbox");
     assert_null(warning("offline"));
     hf_control_follow_begin(&follow, HF_CONTROL_OFFLINE, MSGBOX, HF_NODE_NONE, state);
     HAS(json_object_get(keep(hf_control_follow_end(&follow, input())), "data"), "text",
@@ -337,7 +337,7 @@ static void no_site_is_demoted_that_nobody_follows(void **unused)
         "To swap the sites instead, run `holdfast promote msgbox");
     fake.wall_ms += 5000;
     tell(COPY, (struct hf_driver_copies){.source_rests = true}, "not in this server's history");
-    HAS(warning("copy-cut-off"), "hint", "holdfast recopy standby");
+    HAS(warning("copy-cut-off"), "hint", "holdfast rebuild standby");
 }
 
 static void who_waits_for_room_has_not_given_up(void **unused)
@@ -411,7 +411,7 @@ static void a_replica_with_an_apply_error_is_no_switchover_target(void **unused)
     fake.wall_ms += 10000;
     retrying.streams = false;
     tell(COPY, retrying, "");
-    HAS(warning("copy-cut-off"), "hint", "holdfast recopy standby");
+    HAS(warning("copy-cut-off"), "hint", "holdfast rebuild standby");
 }
 
 static void an_old_prepared_transaction_is_reported(void **unused)

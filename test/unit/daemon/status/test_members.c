@@ -308,13 +308,13 @@ static void a_rebuild_is_advised_only_for_replicas(void **unused)
     (void)unused;
     become_healthy();
     strand(DB2);
-    assert_non_null(strstr(advice("copy-down", "hint"), "recopy orders@db2"));
+    assert_non_null(strstr(advice("copy-down", "hint"), "holdfast rebuild orders@db2"));
     strand(DB1);
-    assert_null(strstr(advice("stranded", "hint"), "recopy"));
+    assert_null(strstr(advice("stranded", "hint"), "holdfast rebuild"));
     lose(DB1);
     assert_non_null(strstr(advice("stranded", "hint"), "power and network of db1"));
     decide(DB1, HF_COPY_VACATE, HF_REASON_NODE_LOST, 0);
-    assert_null(strstr(advice("copy-down", "hint"), "recopy"));
+    assert_null(strstr(advice("copy-down", "hint"), "holdfast rebuild"));
 }
 
 static void the_most_complete_member_is_recommended(void **unused)

@@ -343,7 +343,7 @@ static void a_primary_that_cannot_start_is_demoted_anyway(void **unused)
     decide(DB1, HF_COPY_KEEP, HF_REASON_OTHER_SITE_SERVES, 0);
     assert_null(end_of(&follow));
     state->instances[slot(DB2)].owner = state->instances[slot(DB3)].owner = HF_NODE_NONE;
-    expect_text(end_of(&follow), "text", "holdfast recopy orders");
+    expect_text(end_of(&follow), "text", "holdfast rebuild orders");
 }
 
 static void promote_needs_no_confirmation_after_a_demotion(void **unused)
@@ -497,10 +497,10 @@ static void a_superseded_site_rejoins_with_recopy(void **unused)
     assert_string_equal(str(ASK(RECOPY, ORDERS, 0), "code"), "is-replicated");
     supersede();
     assert_int_equal(count_warnings(), 1);
-    assert_non_null(strstr(advice("superseded", "hint"), "run: holdfast recopy orders"));
-    assert_true(why_says("holdfast recopy orders"));
+    assert_non_null(strstr(advice("superseded", "hint"), "run: holdfast rebuild orders"));
+    assert_true(why_says("holdfast rebuild orders"));
     hf_control_follow_begin(&follow, HF_CONTROL_ONLINE, ORDERS, HF_NODE_NONE, state);
-    expect_text(end_of(&follow), "hint", "holdfast recopy orders");
+    expect_text(end_of(&follow), "hint", "holdfast rebuild orders");
     expect_text(ASK(RECOPY, ORDERS, 0), "text", "PERMANENTLY LOST");
     assert_null(ASK(RECOPY, ORDERS, .lose = "orders"));
 
