@@ -27,7 +27,7 @@ def test_replicated_commands(world):
     answer = json.loads(cluster.run("db3", "apply", "-", "--json", stdin=orders.yaml()))
     expect("no-primary" in [one["code"] for one in answer["warnings"]], f"apply reports two databases: {answer}")
     cluster.run("db3", "promote", "orders", "db1")
-    cluster.run("db3", "recopy", "orders", "db2", "--yes")
+    cluster.run("db3", "rebuild", "orders", "db2", "--yes")
     expect(orders.wait_healthy() == "db1", "the chosen database is adopted")
     wait_until(lambda: not _codes(world), DEADLINE_S, "a healthy instance has no warnings")
     for command in ("status", "plan", "validate", "why orders", "why orders@db2", "config history",
