@@ -98,7 +98,7 @@ class Round:
         warnings = (self.observer.status or {}).get("warnings", ())
         errors = str([one for one in warnings if one.get("rebuild") in ("needed", "no-space")])
         for node in self.cluster.drifted if self.history.repaired < time.time() else ():
-            if f"holdfast rebuild orders@{node}" in errors and self.clients.serving(time.time() - 3) not in (None, node):
+            if f"rebuild orders@{node}" in errors and self.clients.serving(time.time() - 3) not in (None, node):
                 data_faults.repair_drift(self.cluster, node)
 
     def _is_new(self, command: str) -> bool:
