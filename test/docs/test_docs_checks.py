@@ -26,8 +26,7 @@ See [the limits](docs/reference/commands.md#what-it-cant-do), or [elsewhere](htt
 | all | [the manual](docs/index.md) |
 """,
     "docs/index.md": "[a](reference/commands.md) [b](reference/cluster-yaml.md) [c](reference/validation.md)\n"
-                     "[d](reference/exit-codes.md) [e](reference/codes.md)\n",
-    "docs/reference/exit-codes.md": "| 0 | done |\n| 12 | not |\n",
+                     "[e](reference/codes.md)\n",
     "docs/reference/codes.md": "\n## Warning codes\n| `no-disk`, `stays` | A disk is missing. |\n"
                                "\n## Reason codes\n| `retry`, `node-lost` | Unlike `stays`. |\n",
     "src/core/reason.h": 'X(RETRY, "retry", "") X(NODE_LOST, "node-lost", "")\n',
@@ -43,6 +42,9 @@ Begin with `core/state.c`, `src/core/{state,event}.h`, `state.c`, `verb_X.c`, `l
 | `help` | |
 
 `--force`, `-f`: also then.
+
+| 0 | done |
+| 12 | not |
 
 ## What it can't do
 
@@ -141,10 +143,10 @@ class Checks(unittest.TestCase):
         self.assertIn("  could not be checked: src/ has no exits.h", lines)
 
     def test_exit_codes(self):
-        self.change("docs/reference/exit-codes.md", "| 12 | not |", "| 13 | not |\n| 0 | again |")
+        self.change("docs/reference/commands.md", "| 12 | not |", "| 13 | not |\n| 0 | again |")
         self.assertEqual(self.wrong(), {"exit_codes": [
-            "docs/reference/exit-codes.md has no exit code 12", "docs/reference/exit-codes.md: no exit code is 13",
-            "docs/reference/exit-codes.md has exit code 0 twice"]})
+            "docs/reference/commands.md has no exit code 12", "docs/reference/commands.md: no exit code is 13",
+            "docs/reference/commands.md has exit code 0 twice"]})
 
     def test_verb_not_told(self):
         self.change("src/cli/verbs.def", 'VERB("help")',
