@@ -172,6 +172,7 @@ class Golden(unittest.TestCase):
                    "examples/bts-active-active-active-passive.yaml")
         self.check("replicated_platform", "examples/bts-replicated.yaml")
         self.check("unknown", "examples/bts-prod.yaml")
+        self.check("no_capacities", "examples/replicated.yaml")
 
     def test_topologies(self):
         self.check("topologies", "examples/bts-active-active.yaml", "--topology", "all")

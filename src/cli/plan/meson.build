@@ -13,6 +13,7 @@ cli_sources += files(
   'sites.c',
   'heat.c',
   'html.c',
+  'instances.c',
   'json.c',
   'place_json.c',
   'place_json_write.c',

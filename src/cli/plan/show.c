@@ -14,6 +14,17 @@ bool hf_plan_shown(const struct hf_plan_report *report, const struct hf_plan_cas
     return report->all || c->kind != HF_PLAN_PAIR || !hf_plan_fits(c);
 }
 
+/* A running cluster measures its capacities, but a file often states none. */
+static bool shows_load(const struct hf_plan_report *report)
+{
+    const struct hf_plan_input *input = report->plan->input;
+    for (unsigned n = 0; n < input->n_nodes; n++)
+        for (unsigned r = 0; r < HF_RESOURCES; r++)
+            if (input->nodes[n].capacity[r])
+                return true;
+    return !report->spec;
+}
+
 static void head(const struct hf_terminal *terminal, const char *text, struct hf_strbuf *out)
 {
     hf_strbuf_add(out, "\n");
@@ -135,8 +146,10 @@ static void show_case(const struct hf_plan_report *report, const struct hf_plan_
     if (c->quorum && (c->kind != HF_PLAN_NORMAL || report->live))
         hf_plan_say_moves(report->plan, c, room.moves, &text);
     cell(table, HF_PLAIN, &text);
-    say_fullest(report->plan, c, &text);
-    cell(table, HF_PLAIN, &text);
+    if (shows_load(report)) {
+        say_fullest(report->plan, c, &text);
+        cell(table, HF_PLAIN, &text);
+    }
     if (recovery) {
         if (c->quorum)
             say_recovery(report->plan, c, &text);
@@ -160,13 +173,16 @@ static bool any_recovery(const struct hf_plan *plan)
 static void show_losses(const struct hf_plan_report *report, const struct hf_terminal *terminal,
                         struct hf_strbuf *out)
 {
-    static const struct hf_table_column with[] = {
-        {"FAILURE", 0}, {"MOVES", 1}, {"PEAK LOAD", 2}, {"RECOVERY", 3}, {"CANNOT RUN", 0}};
-    static const struct hf_table_column without[] = {
-        {"FAILURE", 0}, {"MOVES", 1}, {"PEAK LOAD", 2}, {"CANNOT RUN", 0}};
+    struct hf_table_column columns[5] = {{"FAILURE", 0}, {"MOVES", 1}};
+    unsigned count = 2;
     const struct hf_plan *plan = report->plan;
     bool recovery = any_recovery(plan);
-    struct hf_table *table = recovery ? hf_table_new(with, 5) : hf_table_new(without, 4);
+    if (shows_load(report))
+        columns[count++] = (struct hf_table_column){"PEAK LOAD", 2};
+    if (recovery)
+        columns[count++] = (struct hf_table_column){"RECOVERY", 3};
+    columns[count++] = (struct hf_table_column){"CANNOT RUN", 0};
+    struct hf_table *table = hf_table_new(columns, count);
     unsigned hidden = 0;
     head(terminal, "Effect of each failure", out);
     for (unsigned k = 0; table && k < plan->n_cases; k++) {
@@ -295,12 +311,20 @@ void hf_plan_show(const struct hf_plan_report *report, const struct hf_terminal 
                    hf_plan_count_instances(plan->input),
                    report->live ? "current placement" : "as configured");
     if (report->n_topologies == 0) {
-        show_nodes(plan, terminal, out);
+        bool load = shows_load(report);
+        if (load) {
+            show_nodes(plan, terminal, out);
+        } else if (plan->input->n_instances) {
+            head(terminal, "Instances, with the defaults of a new instance", out);
+            hf_plan_show_instances(report, terminal, out);
+        }
         show_losses(report, terminal, out);
-        head(terminal,
-             "Heat map: each node's most heavily used resource after each failure, in percent",
-             out);
-        hf_plan_show_heat(report, terminal, out);
+        if (load) {
+            head(terminal,
+                 "Heat map: each node's most heavily used resource after each failure, in percent",
+                 out);
+            hf_plan_show_heat(report, terminal, out);
+        }
         show_why(report, terminal, out);
         show_arrays(plan->input, terminal, out);
         show_sites(plan, terminal, out);

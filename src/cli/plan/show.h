@@ -15,6 +15,7 @@
 /* All that is shown. */
 struct hf_plan_report {
     const struct hf_plan *plan;
+    const struct hf_spec *spec; /* the file that was planned; NULL for a running cluster */
     struct hf_plan_verdict verdict;
     struct hf_plan_heal heal;
     bool live;  /* from where the cluster is now; otherwise from a file alone */
@@ -31,6 +32,10 @@ void hf_plan_show(const struct hf_plan_report *report, const struct hf_terminal 
 /* The heat map: fullest resource of each node after each loss. */
 void hf_plan_show_heat(const struct hf_plan_report *report, const struct hf_terminal *terminal,
                        struct hf_strbuf *out);
+
+/* instances.c: the commit rule, TLS mode and repository of each instance in report->spec. */
+void hf_plan_show_instances(const struct hf_plan_report *report, const struct hf_terminal *terminal,
+                            struct hf_strbuf *out);
 
 /* arrays.c: what the loss of each instance's array would do, a line each, and as a list. Nothing,
  * and NULL, where no instance has a copy. */

@@ -25,15 +25,17 @@ int hf_plan_from_text(const char *file_name, const char *text, size_t length, co
     return code;
 }
 
-int hf_plan_from_file(const char *name, struct hf_plan_input *input)
+int hf_plan_from_file(const char *name, struct hf_plan_input *input, struct hf_spec **ret_spec)
 {
     size_t length = 0;
     char *text = hf_read_cluster_file("plan", name, &length, "");
     if (!text)
         return HF_EXIT_FILE;
-    int code = hf_plan_from_text(hf_read_file_name(name), text, length, NULL, input);
-    if (code == HF_EXIT_OK)
+    int code = hf_spec_of_change("plan", hf_read_file_name(name), text, length, NULL, ret_spec);
+    if (code == HF_EXIT_OK) {
+        hf_plan_input_from_spec(*ret_spec, input);
         hf_spec_print_doubts("plan", NULL, text, length);
+    }
     free(text);
     return code;
 }

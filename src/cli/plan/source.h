@@ -11,8 +11,8 @@
 int hf_plan_from_text(const char *file_name, const char *text, size_t length, const char *in_force,
                       struct hf_plan_input *input);
 
-/* From a cluster.yaml ("-" = standard input). */
-int hf_plan_from_file(const char *name, struct hf_plan_input *input);
+/* From a cluster.yaml ("-" = standard input). On success, the caller frees *ret_spec. */
+int hf_plan_from_file(const char *name, struct hf_plan_input *input, struct hf_spec **ret_spec);
 
 /* From the daemon's configuration, and where the instances are. An exit code. */
 int hf_plan_from_cluster(struct hf_plan_input *input);

@@ -135,10 +135,13 @@ int verb_plan(int argc, char **argv)
     }
     report.all = options.all;
     report.live = options.argument_count == 0;
-    code =
-        report.live ? hf_plan_from_cluster(input) : hf_plan_from_file(options.arguments[0], input);
+    struct hf_spec *spec = NULL;
+    code = report.live ? hf_plan_from_cluster(input)
+                       : hf_plan_from_file(options.arguments[0], input, &spec);
+    report.spec = spec;
     if (code == HF_EXIT_OK)
         code = make(input, &options, &report);
+    free(spec);
     free(input);
     return code;
 }
