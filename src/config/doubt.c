@@ -3,10 +3,12 @@
 
 #include <stdio.h>
 #include <string.h>
+#include <strings.h>
 
 #include "config/address.h"
 #include "config/member_settings.h"
 #include "config/unit.h"
+#include "config/zones.h"
 
 #define VERSION_UNLIKELY 50 /* a release series without its dot, such as 57 or 1011 */
 
@@ -92,6 +94,35 @@ static void doubt_setting(const char *verb, const struct hf_spec *spec,
                    instead ? instead : "");
 }
 
+/* With these values, a commit is on the primary's disk, but not on a replica's. */
+static bool skips_replicas(const char *lines, const char *name)
+{
+    static const char *const levels[] = {"local*", "remote_write*", NULL};
+    const char *value = hf_settings_value(lines, name);
+    return value && hf_settings_match(value + strspn(value, "'\""), levels);
+}
+
+/* `lines` are the value of `key`. A setting that Holdfast overrides has a warning of its own. */
+static void doubt_durability(const char *verb, const struct hf_spec *spec,
+                             const struct hf_instance_spec *one, const char *key, const char *lines,
+                             struct hf_strbuf *out)
+{
+    const char *const *names = hf_engine(one->engine.type)->durable;
+    for (unsigned k = 0; k < HF_ENGINE_DURABLE_MAX && names[k]; k++) {
+        const struct hf_engine_override *row = hf_engine_override(one->engine.type, names[k], "0");
+        const char *value = hf_settings_value(lines, names[k]);
+        if (!value || (row && is_in_scope(spec, one, row->scope)))
+            continue;
+        if (hf_settings_risk_commits(lines, names[k]) ||
+            (skips_replicas(lines, names[k]) && hf_settings_replicate(spec, one)))
+            hf_strbuf_addf(out,
+                           "holdfast %s: warning: instance %s: with `%s: %.*s`, a crash or a "
+                           "failover can lose or corrupt committed data\n"
+                           "  Remove it from %s.\n",
+                           verb, one->name, names[k], (int)strcspn(value, "\n"), value, key);
+    }
+}
+
 static void doubt_engine(const char *verb, const struct hf_spec *spec,
                          const struct hf_instance_spec *one, struct hf_strbuf *out)
 {
@@ -108,6 +139,9 @@ static void doubt_engine(const char *verb, const struct hf_spec *spec,
     char text[HF_SETTINGS_MAX];
     (void)snprintf(text, sizeof(text), "%s",
                    one->copies.follows ? hf_settings_own(spec, one) : one->engine.settings);
+    doubt_durability(verb, spec, one, "engine.settings", text, out);
+    if (!hf_spec_is_member(one))
+        doubt_durability(verb, spec, one, "degraded.settings", one->degraded_settings, out);
     for (char *rest = text; rest && *rest;) {
         char *value = strsep(&rest, "\n");
         const char *key = strsep(&value, " ");
@@ -116,20 +150,69 @@ static void doubt_engine(const char *verb, const struct hf_spec *spec,
     }
 }
 
+static void doubt_zones(const char *verb, const struct hf_spec *spec,
+                        const struct hf_instance_spec *one, struct hf_strbuf *out)
+{
+    uint64_t nodes = hf_spec_is_group(one) && hf_zones_are_labelled(spec, one)
+                         ? hf_zones_unlabelled(spec, one)
+                         : 0;
+    if (!nodes)
+        return;
+    hf_strbuf_addf(out,
+                   "holdfast %s: warning: instance %s: `site` is set for some members, but not for",
+                   verb, one->name);
+    for (; nodes; nodes &= nodes - 1)
+        hf_strbuf_addf(out, " %s%s", spec->nodes[__builtin_ctzll(nodes)].name,
+                       nodes & (nodes - 1) ? "," : "");
+    hf_strbuf_add(out, "\n  Set it on every node. Otherwise replicas.cross_site is off by default, "
+                       "and the loss of a zone can lose commits.\n");
+}
+
+/* Anything with a colon is an rclone remote. A remote that is meant usually comes with its rclone
+ * configuration, in backup.credentials. */
+static void doubt_repository(const char *verb, const struct hf_shipping_spec *backup,
+                             struct hf_strbuf *out)
+{
+    const char *location = backup->folder, *colon = strchr(location, ':');
+    if (location[0] == '/' || !colon || strncmp(colon, "://", strlen("://")) == 0)
+        return;
+    int length = (int)(colon - location);
+    bool s3 = strncasecmp(location, "s3:", strlen("s3:")) == 0;
+    bool rooted = colon[1] == '/', host = memchr(location, '.', (size_t)length) != NULL;
+    if (backup->credentials[0] ? !rooted || !(s3 || host) : !rooted && !s3)
+        return;
+    hf_strbuf_addf(out,
+                   "holdfast %s: warning: backup.repository %s means the rclone remote \"%.*s\", "
+                   "not %s\n",
+                   verb, location, length, location, s3 ? "an S3 URL" : "an NFS export");
+    if (s3)
+        hf_strbuf_addf(out, "  For a bucket, write s3://%s.\n", colon + 1 + rooted);
+    else
+        hf_strbuf_add(out, "  For NFS, mount the export on every node and use its mount point.\n");
+}
+
 /* Each warning has two lines. */
-static void doubt_engines(const char *verb, const struct hf_spec *before,
-                          const struct hf_spec *spec, struct hf_strbuf *out)
+static void find_doubts(const char *verb, const struct hf_spec *spec, struct hf_strbuf *out)
+{
+    doubt_repository(verb, &spec->cluster.shipping, out);
+    for (unsigned i = 0; i < HF_INSTANCES_MAX; i++) {
+        if (!spec->instances[i].name[0])
+            continue;
+        doubt_engine(verb, spec, &spec->instances[i], out);
+        doubt_zones(verb, spec, &spec->instances[i], out);
+    }
+}
+
+static void add_new_doubts(const char *verb, const struct hf_spec *before,
+                           const struct hf_spec *spec, struct hf_strbuf *out)
 {
     struct hf_strbuf HF_STRBUF_CLEANUP known;
     struct hf_strbuf HF_STRBUF_CLEANUP found;
     hf_strbuf_init(&known);
     hf_strbuf_init(&found);
-    for (unsigned i = 0; i < HF_INSTANCES_MAX; i++) {
-        if (before && before->instances[i].name[0])
-            doubt_engine(verb, before, &before->instances[i], &known);
-        if (spec->instances[i].name[0])
-            doubt_engine(verb, spec, &spec->instances[i], &found);
-    }
+    if (before)
+        find_doubts(verb, before, &known);
+    find_doubts(verb, spec, &found);
     for (char *rest = found.data; hf_strbuf_ok(&found) && rest && *rest;) {
         const char *warning = strsep(&rest, "\n");
         const char *hint = strsep(&rest, "\n");
@@ -154,5 +237,5 @@ void hf_config_doubts(const char *verb, const struct hf_spec *before, const stru
                        "is backed up\n"
                        "  Add `backup: %s` to each instance that you want to back up.\n",
                        verb, spec->cluster.shipping.archive[0] ? "commands" : "true");
-    doubt_engines(verb, before, spec, out);
+    add_new_doubts(verb, before, spec, out);
 }

@@ -78,6 +78,14 @@ const char *hf_settings_value(const char *lines, const char *name)
     return NULL;
 }
 
+bool hf_settings_risk_commits(const char *lines, const char *name)
+{
+    /* 2 leaves InnoDB's log to the kernel. With detect_only, MySQL cannot repair a torn page. */
+    static const char *const off[] = {"off*", "false*", "no*", "0*", "2*", "detect_only*", NULL};
+    const char *value = hf_settings_value(lines, name);
+    return value && hf_settings_match(value + strspn(value, "'\""), off);
+}
+
 static const struct hf_instance_spec *root_of(const struct hf_spec *spec,
                                               const struct hf_instance_spec *instance)
 {

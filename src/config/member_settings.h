@@ -23,6 +23,9 @@ bool hf_settings_replicate(const struct hf_spec *spec, const struct hf_instance_
 /* The value of a setting, which ends at a newline, or NULL. A space or comma also ends `name`. */
 const char *hf_settings_value(const char *lines, const char *name);
 
+/* Whether the lines give a setting of the engine's `durable` list a value that can lose commits. */
+bool hf_settings_risk_commits(const char *lines, const char *name);
+
 /* The name without the prefix loose_. */
 const char *hf_settings_name(const char *name);
 

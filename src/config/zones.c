@@ -61,6 +61,11 @@ bool hf_zones_are_labelled(const struct hf_spec *spec, const struct hf_instance_
     return layout_of(spec, group).sites > 0;
 }
 
+uint64_t hf_zones_unlabelled(const struct hf_spec *spec, const struct hf_instance_spec *group)
+{
+    return layout_of(spec, group).unlabelled;
+}
+
 /* After the loss of the largest site, the new primary must still find a replica. */
 bool hf_zones_default_required(const struct hf_spec *spec, const struct hf_instance_spec *group)
 {

@@ -8,6 +8,8 @@ struct hf_reader;
 
 /* Whether the node of any synchronous member has a site label. */
 bool hf_zones_are_labelled(const struct hf_spec *spec, const struct hf_instance_spec *group);
+/* The members' nodes that have no site label. */
+uint64_t hf_zones_unlabelled(const struct hf_spec *spec, const struct hf_instance_spec *group);
 /* The default of replicas.required unless cross_site is off. */
 bool hf_zones_default_required(const struct hf_spec *spec, const struct hf_instance_spec *group);
 

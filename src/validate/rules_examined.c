@@ -3,9 +3,9 @@
  * what do they lose? A node tells of each instance a list of texts; none where it could not look.
  */
 #include <stdio.h>
-#include <strings.h>
 
 #include "base/finding_wire.h"
+#include "config/member_settings.h"
 #include "validate/rules.h"
 
 static const json_t *examined(const struct hf_run *run, const struct hf_instance_spec *instance,
@@ -220,34 +220,6 @@ void hf_rule_engine_checks(struct hf_run *run)
 
 /* ---- Durability ---- */
 
-/* The value of a setting, behind its name; the last one counts. */
-static const char *line_with(const char *settings, const char *name)
-{
-    const char *found = NULL;
-    for (const char *at = settings; *at; at += strcspn(at, "\n"), at += *at == '\n') {
-        char key[64];
-        size_t length = strcspn(at, " =\n");
-        (void)snprintf(key, sizeof(key), "%.*s", (int)length, at);
-        if (hf_engine_same_setting(key, name))
-            found = at + length;
-    }
-    return found;
-}
-
-static bool is_off(const char *settings, const char *name)
-{
-    /* 2 leaves InnoDB's log to the kernel. With detect_only, MySQL cannot repair a torn page. */
-    static const char *const words[] = {"off", "false", "no", "0", "2", "detect_only"};
-    const char *value = line_with(settings, name);
-    if (!value)
-        return false;
-    value += strspn(value, " \t='\"");
-    for (size_t k = 0; k < sizeof(words) / sizeof(words[0]); k++)
-        if (strncasecmp(value, words[k], strlen(words[k])) == 0)
-            return true;
-    return false;
-}
-
 /* A setting that says so; an agent may run any engine, so those of all kinds count. */
 static const char *turned_off(const struct hf_instance_spec *instance)
 {
@@ -255,8 +227,8 @@ static const char *turned_off(const struct hf_instance_spec *instance)
     for (unsigned kind = 0; kind < HF_ENGINE_KINDS; kind++) {
         const char *const *names = hf_engine(kind)->durable;
         for (unsigned k = 0; k < HF_ENGINE_DURABLE_MAX && names[k]; k++)
-            if (is_off(instance->engine.settings, names[k]) ||
-                is_off(instance->degraded_settings, names[k]))
+            if (hf_settings_risk_commits(instance->engine.settings, names[k]) ||
+                hf_settings_risk_commits(instance->degraded_settings, names[k]))
                 off = names[k];
     }
     return off;
