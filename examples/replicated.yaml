@@ -1,15 +1,15 @@
-# Three nodes without shared storage. Each keeps its own copy of the data on a local disk.
+# Three nodes without shared storage. Each keeps the data on a local disk.
 cluster: prod
 nodes:                                 # a host name such as db1.example.com also works
   db1: 10.77.0.11
   db2: 10.77.0.12
   db3: 10.77.0.13
 backup:
-  folder: s3://backups/prod
+  repository: s3://backups/prod
   endpoint: https://s3.example.com:9000
   credentials: /etc/holdfast/backup.credentials
   encryption_key: /etc/holdfast/backup.key
-  keep: 14d
+  retention: 14d
 instances:
   orders:
     storage: replicated

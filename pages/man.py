@@ -1,7 +1,7 @@
 #!/usr/bin/python3
 """Man pages, made while building from the tables of the program (tables.c) and prose/.
 
-    man.py TABLES PROSE GUIDE FOLDER PAGE...
+    man.py TABLES PROSE FOLDER PAGE...
 
 Writes PAGE... (holdfast-move.1) into FOLDER, and fails unless they are exactly the pages there are to
 write. prose/NAME.txt has what no table knows: paragraphs with a blank line between them; lines that
@@ -195,19 +195,10 @@ def page_of_guard(tables: dict[str, Any], prose: str) -> Page:
     return page
 
 
-def first_example(guide):
-    found = re.search(r"^```yaml\n(.*?)^```$", guide, re.M | re.S)
-    return "\n".join("    " + line for line in found[1].splitlines())
-
-
-def page_of_file(tables, prose, guide):
+def page_of_file(tables, prose):
     page = Page(FILE, 5, "nodes, instances and rules of a Holdfast cluster", tables)
     page.head("DESCRIPTION")
-    body, _, rest = prose.partition("\n## ")
-    page.prose(body)
-    page.head("EXAMPLE")
-    page.example(first_example(guide))
-    page.prose("## " + rest)
+    page.prose(prose)
     page.head("KEYS")
     section = ""
     for key in tables["keys"]:
@@ -228,7 +219,7 @@ def page_of_file(tables, prose, guide):
     return page
 
 
-def pages(tables, prose_folder, guide):
+def pages(tables, prose_folder):
     def prose(name):
         return (prose_folder / f"{name}.txt").read_text(encoding="utf-8")
     yield page_of_all(tables, prose(ALL))
@@ -237,13 +228,13 @@ def pages(tables, prose_folder, guide):
     yield page_of_daemon(tables, prose(DAEMON))
     yield page_of_web(tables, prose(WEB))
     yield page_of_guard(tables, prose(GUARD))
-    yield page_of_file(tables, prose(FILE), guide)
+    yield page_of_file(tables, prose(FILE))
 
 
-def main(tables, prose_folder, guide, folder, *wanted):
+def main(tables, prose_folder, folder, *wanted):
     tables = json.loads(Path(tables).read_text(encoding="utf-8"))
     made = {f"{page.name}.{page.section}": page
-            for page in pages(tables, Path(prose_folder), Path(guide).read_text(encoding="utf-8"))}
+            for page in pages(tables, Path(prose_folder))}
     if set(made) != set(wanted):
         odd = sorted(set(made) ^ set(wanted))
         sys.exit(f"man.py: pages/meson.build and the command table differ: {', '.join(odd)}\n"

@@ -31,8 +31,8 @@ endforeach
 
 man_pages = custom_target('man', output: pages, install: true, install_dir: man_folders,
   build_by_default: true, depend_files: prose,
-  input: ['man.py', tables, '../docs/reference/configuration-rules.md'],
-  command: [python_build, '@INPUT0@', '@INPUT1@', meson.current_source_dir() / 'prose', '@INPUT2@',
+  input: ['man.py', tables],
+  command: [python_build, '@INPUT0@', '@INPUT1@', meson.current_source_dir() / 'prose',
     '@OUTDIR@', pages])
 
 # Shells look for a file of this name, when the command is typed for the first time. bash-completion takes

@@ -137,25 +137,33 @@ def commands_page(tables: Record) -> Iterator[str]:
         yield from command(verb, common)
 
 
-def key_row(key: Record) -> list[str]:
-    engines = f" Engines: {key['engines']}." if key["engines"] else ""
-    return [f"`{key['path']}`", sentence(key["doc"]) + engines, inline(key["value"]),
-            "**required**" if key["required"] else key["default"], key["change"]]
+def key_rows(keys: Iterable[Record]) -> Iterator[list[str]]:
+    """A key repeats neither the engines of its map nor the usual effect of a change."""
+    engines: dict[str, str] = {}
+    for key in keys:
+        engines[key["path"]] = key["engines"]
+        text = sentence(key["doc"])
+        if key["engines"] not in ("", engines.get(key["path"].rpartition(".")[0])):
+            text += f" Engines: {key['engines']}."
+        if key["change"] not in ("", "nothing restarts"):
+            text += f" On change: {key['change']}."
+        yield [f"`{key['path']}`", text, inline(key["value"].removeprefix("one of ")),
+               "**required**" if key["required"] else key["default"]]
 
 
 def configuration_page(tables: Record) -> Iterator[str]:
-    introduction, sections = prose("cluster.yaml", 2)
+    introduction, (heading, example, *sections) = prose("cluster.yaml", 2)
     yield "# cluster.yaml"
     yield from introduction
-    yield ("[Configuration rules](configuration-rules.md) has an example file. The column *On change* is explained "
-           "[below](#what-a-change-does). A required key inside an optional map is required only if the map is "
-           "present.")
+    yield heading
+    yield example.replace("```text", "```yaml")
     for section, keys in groupby(tables["keys"], itemgetter("section")):
         title, _, place = section.partition(", ")
         yield f"## {title}"
-        if place:
-            yield f"These keys go {place}."
-        yield table(("Key", "Description", "Value", "Default", "On change"), map(key_row, keys))
+        yield f"These keys go {place}." if place else (
+            "A change restarts nothing unless the key has a note [On change](#what-a-change-does). "
+            "A required key inside an optional map is required only if the map is present.")
+        yield table(("Key", "Description", "Value", "Default"), key_rows(keys))
     yield "## Settings allowed in a degraded profile"
     yield f"For PostgreSQL, `degraded.settings` accepts: {tables['settings']}."
     yield from sections

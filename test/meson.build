@@ -34,6 +34,7 @@ unit_tests = {
   'config/test_config_doubts': [config],
   'config/test_config_errors': [config],
   'config/test_config_meaning': [config],
+  'config/test_config_names': [config],
   'config/test_config_roundtrip': [config],
   'config/test_config_settings': [config],
   'config/test_config_site': [config],

@@ -4,12 +4,15 @@
 #include <poll.h>
 #include <stdarg.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "base/json.h"
 #include "cli/control_client.h"
 #include "cli/result.h"
 #include "cli/verbs.h"
+#include "config/config.h"
+#include "config/translate.h"
 #include "daemon/words/reply.h"
 
 #define AGAIN_MS 200
@@ -97,7 +100,7 @@ bool hf_answer_again(json_t **reply, unsigned *tries)
     return true;
 }
 
-int hf_answer_without_edits(const json_t *request, json_t **reply, struct hf_error *error)
+static int without_edits(const json_t *request, json_t **reply, struct hf_error *error)
 {
     const json_t *refusal = json_object_get(*reply, "error");
     if (!json_object_get(request, "edits") || !hf_json_is(refusal, "code", "bad-request") ||
@@ -123,6 +126,43 @@ int hf_answer_without_edits(const json_t *request, json_t **reply, struct hf_err
     return 0;
 }
 
+/* Whether the daemon refused the file of an apply with errors that begin with "FILE:LINE:". */
+static bool faults_a_line(const json_t *request, const json_t *reply)
+{
+    const json_t *refusal = json_object_get(reply, "error");
+    const char *text = hf_json_text(refusal, "text"), *name = hf_json_text(request, "file_name");
+    size_t length = strlen(name);
+    return hf_json_is(request, "verb", "apply") && hf_json_is(refusal, "code", "bad-file") &&
+           strncmp(text, name, length) == 0 && (!length || text[length] == ':');
+}
+
+int hf_answer_for_older(const json_t *request, json_t **reply, struct hf_error *error)
+{
+    const char *file = hf_json_text(request, "text");
+    int r = without_edits(request, reply, error);
+    struct hf_spec *valid =
+        r == 0 && faults_a_line(request, *reply) ? hf_config_try_parse(file, strlen(file)) : NULL;
+    if (!valid)
+        return r;
+    free(valid);
+    struct hf_strbuf HF_STRBUF_CLEANUP text;
+    hf_strbuf_init(&text);
+    hf_config_translate(file, HF_NAMES_RELEASED, &text);
+    json_auto_t *released = json_deep_copy(request);
+    json_auto_t *second = NULL;
+    if (!hf_strbuf_ok(&text) || json_object_set_new(released, "text", json_string(text.data)) < 0)
+        return 0;
+    r = hf_control_call(released, &second, error);
+    if (r == 0)
+        r = without_edits(released, &second, error);
+    /* Only the first answer has the user's line numbers. */
+    if (r != 0 || !faults_a_line(request, second)) {
+        json_decref(*reply);
+        *reply = json_incref(second);
+    }
+    return r;
+}
+
 int hf_answer_get(json_t *request, json_t **ret_reply)
 {
     struct hf_error error = {0};
@@ -131,7 +171,7 @@ int hf_answer_get(json_t *request, json_t **ret_reply)
     int r = 0;
     do
         r = hf_control_call(request, &reply, &error);
-    while (r == 0 && (r = hf_answer_without_edits(request, &reply, &error)) == 0 &&
+    while (r == 0 && (r = hf_answer_for_older(request, &reply, &error)) == 0 &&
            hf_answer_again(&reply, &tries));
     json_decref(request);
     if (r != 0)

@@ -23,10 +23,10 @@ int hf_answer_get(json_t *request, json_t **ret_reply);
  * again. */
 bool hf_answer_again(json_t **reply, unsigned *tries);
 
-/* A daemon that was not restarted since an upgrade rejects the field "edits" of apply. If *reply
- * says so, this compares the version, and replaces *reply with the conflict or with the answer to
- * the request without that field. Returns like hf_control_call. */
-int hf_answer_without_edits(const json_t *request, json_t **reply, struct hf_error *error);
+/* A daemon that was not restarted since an upgrade rejects the field "edits" of apply, and the
+ * newer key names. If *reply says so, this compares the version itself, or sends the file with the
+ * released names, and replaces *reply. Returns like hf_control_call. */
+int hf_answer_for_older(const json_t *request, json_t **reply, struct hf_error *error);
 
 /* A whole listing: sends request, which it takes over, and prints the reply's data, as JSON or as
  * show writes it for people. Returns the exit code; what went wrong has been told. */

@@ -79,7 +79,7 @@ static void check_key_file(struct hf_reader *r, const char *path, const struct h
                 continue;
             hf_fault(r, yaml,
                      "key file %s is on a disk of instance %s.\n"
-                     "  Keep a copy on each node's own disk, for example in /etc/holdfast.",
+                     "  Keep the file on each node's own disk, for example in /etc/holdfast.",
                      path, instance->name);
             return;
         }

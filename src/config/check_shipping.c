@@ -7,22 +7,28 @@
 #include "base/secret.h"
 #include "config/check.h"
 
-static const struct hf_yaml *at(const struct hf_reader *r, const char *map, const char *key)
+/* Where the file has a key of the manual, under either of its names. */
+static const struct hf_yaml *at_path(const struct hf_reader *r, const char *path)
 {
-    return hf_check_at(hf_check_at(r->root, map), key);
+    char manual[HF_READER_PATH_MAX];
+    const struct hf_key *key = hf_key_manual_path(hf_cluster_keys, path, manual, sizeof(manual));
+    const struct hf_yaml *yaml = hf_yaml_at(r->root, path);
+    if (!yaml && key && key->twin)
+        yaml = hf_yaml_at(r->root, key->twin);
+    return yaml ? yaml : hf_check_at(r->root, "backup");
 }
 
-static void check_place(struct hf_reader *r, const char *map, const char *key, const char *path)
+static void check_place(struct hf_reader *r, const char *key, const char *path)
 {
     for (unsigned i = 0; i < HF_INSTANCES_MAX; i++) {
         const struct hf_instance_spec *instance = &r->spec->instances[i];
         for (unsigned d = 0; r->instances[i] && d < instance->disk_count; d++)
             if (hf_path_within(path, instance->disks[d].mount))
-                hf_fault(r, at(r, map, key),
-                         "%s.%s is on a disk of instance %s, so it would move with the instance "
+                hf_fault(r, at_path(r, key),
+                         "%s is on a disk of instance %s, so it would move with the instance "
                          "and be lost if that disk fails.\n"
                          "  Use a directory on separate storage.",
-                         map, key, instance->name);
+                         key, instance->name);
     }
 }
 
@@ -40,7 +46,7 @@ static bool has_secret(const char *command)
 static void check_command(struct hf_reader *r, const char *key, const char *command,
                           const char *letters, const char *needed)
 {
-    const struct hf_yaml *yaml = at(r, "shipping", key);
+    const struct hf_yaml *yaml = hf_check_at(hf_check_at(r->root, "backup"), key);
     for (const char *c = strchr(command, '%'); c; c = strchr(c + 2, '%'))
         if (!c[1] || !strchr(letters, c[1])) {
             hf_fault(
@@ -54,7 +60,7 @@ static void check_command(struct hf_reader *r, const char *key, const char *comm
         if (!strstr(command, (char[]){'%', *needed, '\0'}))
             hf_fault(r, yaml,
                      "backup.%s must contain the placeholder %%%c.\n"
-                     "  See `man holdfast-marks` for examples.",
+                     "  See `holdfast sample --all` for examples.",
                      key, *needed);
     if (has_secret(command))
         hf_fault(r, yaml,
@@ -97,7 +103,8 @@ static void check_instance(struct hf_reader *r, unsigned i, unsigned by_commands
              !(commands && shipping->unpack[0]))
         hf_fault(r, yaml,
                  "no destination is configured for %s.\n"
-                 "  Add `backup: {folder: /mnt/backup}` at the top level of the file%s.",
+                 "  Add `backup: {repository: s3://BUCKET/PREFIX}` or `backup: {repository: "
+                 "/mnt/backup}` at the top level of the file%s.",
                  commands ? "base backups" : "archived WAL or binary logs",
                  commands ? ", or set backup.unpack if you take base backups yourself" : "");
     else if (commands && by_commands > 1 &&
@@ -138,25 +145,25 @@ static void check_repository(struct hf_reader *r)
         return; /* it is invalid */
     shipping->remote = shipping->folder[0] && shipping->folder[0] != '/';
     if (shipping->endpoint[0] && strncmp(shipping->folder, "s3://", strlen("s3://")) != 0)
-        hf_fault(r, at(r, "shipping", "endpoint"),
-                 "backup.endpoint requires an s3:// URL in backup.folder.\n"
+        hf_fault(r, at_path(r, "backup.endpoint"),
+                 "backup.endpoint requires an s3:// URL in backup.repository.\n"
                  "  An rclone remote has its endpoint in the rclone configuration.");
     else if (!is_endpoint(shipping->endpoint))
-        hf_fault(r, at(r, "shipping", "endpoint"),
+        hf_fault(r, at_path(r, "backup.endpoint"),
                  "backup.endpoint is not the URL of a server.\n"
                  "  Use a URL such as https://s3.example.com:9000, and put the access key in the "
                  "file backup.credentials.");
     if (shipping->credentials[0] && !shipping->remote)
-        hf_fault(r, at(r, "shipping", "credentials"),
-                 "backup.credentials requires object storage in backup.folder.\n"
+        hf_fault(r, at_path(r, "backup.credentials"),
+                 "backup.credentials requires object storage in backup.repository.\n"
                  "  Use s3://BUCKET/PREFIX, or REMOTE:PATH for an rclone remote.");
     if (shipping->key[0] && !shipping->folder[0])
-        hf_fault(r, at(r, "shipping", "encryption_key"),
-                 "backup.encryption_key applies only to backup.folder, which is not set.\n"
+        hf_fault(r, at_path(r, "backup.encryption_key"),
+                 "backup.encryption_key applies only to backup.repository, which is not set.\n"
                  "  Configure encryption in your own backup tool.");
     if (shipping->compression == HF_COMPRESSION_NONE &&
         (shipping->remote || shipping->key[0] || shipping->rate_mbit))
-        hf_fault(r, at(r, "shipping", "compression"),
+        hf_fault(r, at_path(r, "backup.compression"),
                  "object storage, backup.encryption_key and backup.rate require compression.\n"
                  "  Remove backup.compression.");
 }
@@ -177,20 +184,20 @@ void hf_check_shipping(struct hf_reader *r)
     }
     hf_reader_enter(r, "", "");
     check_repository(r);
-    check_place(r, "backup", "folder", shipping->folder);
-    check_place(r, "marks", "scratch", shipping->scratch);
+    check_place(r, "backup.repository", shipping->folder);
+    check_place(r, "backup.restore_test.directory", shipping->scratch);
     check_command(r, "archive", shipping->archive, "%ipf", "p");
     check_command(r, "fetch", shipping->fetch, "%ipf", "fp");
     check_command(r, "unpack", shipping->unpack, "%idtl", "d");
     if (shipping->mark_ms && (!shipped || !shipping->folder[0]))
-        hf_fault(r, at(r, "marks", "every"), "marks.every: %s",
-                 shipped ? "restore points require an archive directory.\n"
-                           "  Set backup.folder."
+        hf_fault(r, at_path(r, "backup.restore_point_interval"),
+                 "backup.restore_point_interval: %s",
+                 shipped ? "restore points require a repository.\n"
+                           "  Set backup.repository."
                          : "restore points require at least one instance with archiving enabled.\n"
-                           "  Add `backup: folder` to the instances that you want to back up.");
+                           "  Add `backup: true` to the instances that you want to back up.");
     if (shipping->drill_ms && (!shipping->mark_ms || !shipping->scratch[0]))
-        hf_fault(r, at(r, "marks", "drill"),
-                 "restore tests (marks.drill) require scheduled restore points and a scratch "
-                 "directory.\n"
-                 "  Set marks.every and marks.scratch.");
+        hf_fault(r, at_path(r, "backup.restore_test.interval"),
+                 "restore tests require scheduled restore points and a directory to restore into.\n"
+                 "  Set backup.restore_point_interval and backup.restore_test.directory.");
 }

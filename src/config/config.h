@@ -87,8 +87,8 @@ bool hf_config_is_fstab_option(const char *option, size_t length);
 /* cluster.yaml that parses to the same specification; defaults are left out. 0 or -ENOMEM. */
 int hf_config_write(const struct hf_spec *spec, struct hf_strbuf *out);
 
-/* A cluster.yaml to start from, with each key explained. 0 or -ENOMEM. */
-int hf_config_sample(struct hf_strbuf *out);
+/* A short cluster.yaml to start from, or with `all` one that explains every key. 0 or -ENOMEM. */
+int hf_config_sample(bool all, struct hf_strbuf *out);
 
 /* A key, for people. Valid during the callback only. */
 struct hf_config_key {

@@ -169,6 +169,8 @@ static void diff_value(struct pair *pair, const struct hf_key *key, const char *
 static void diff_keys(struct pair *pair, const struct hf_key *keys, const char *prefix)
 {
     for (const struct hf_key *key = keys; key->name; key++) {
+        if (!hf_key_is_in(key, HF_NAMES_RELEASED))
+            continue;
         char path[HF_READER_PATH_MAX];
         int length = snprintf(path, sizeof(path), "%s%s%s", prefix, prefix[0] ? "." : "",
                               hf_key_released(key));

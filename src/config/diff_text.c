@@ -1,8 +1,7 @@
 /* Changes in words. */
-#include <stdio.h>
 #include <string.h>
 
-#include "config/schema.h"
+#include "config/kind.h"
 
 void hf_config_effect_text(const struct hf_config_change *change, struct hf_strbuf *out)
 {
@@ -100,18 +99,25 @@ const char *hf_config_entity_word(enum hf_config_entity entity)
     return "";
 }
 
-/* change->key has the released names, for programs. People get the current ones. */
-static void add_key(const struct hf_config_change *change, struct hf_strbuf *out)
+static const char *manual_value(const struct hf_key *key, const char *value)
 {
-    const struct hf_key *keys =
-        change->entity == HF_CONFIG_CLUSTER ? hf_cluster_keys : hf_instance_keys;
-    char path[HF_PATH_MAX], *rest = path;
-    (void)snprintf(path, sizeof(path), "%s", change->key);
-    for (const char *part; (part = strsep(&rest, ".")) != NULL;) {
-        const struct hf_key *key = keys ? hf_key_find(keys, part) : NULL;
-        hf_strbuf_addf(out, "%s%s", key ? key->name : part, rest ? "." : ": ");
-        keys = key ? key->keys : NULL;
-    }
+    int choice = key && key->former_choices ? hf_kind_choice(key, value) : -1;
+    return choice >= 0 ? key->choices[choice] : value;
+}
+
+/* The change has the released names, for programs. People get the manual's. */
+static void add_changed(const struct hf_config_change *change, struct hf_strbuf *out)
+{
+    char path[HF_PATH_MAX];
+    const struct hf_key *key =
+        hf_key_manual_path(change->entity == HF_CONFIG_CLUSTER ? hf_cluster_keys : hf_instance_keys,
+                           change->key, path, sizeof(path));
+    hf_strbuf_addf(out, "%s: ", path);
+    if (!change->secret || strcmp(change->from, change->to) != 0)
+        hf_strbuf_addf(out, "%s -> %s%s", manual_value(key, change->from),
+                       manual_value(key, change->to), change->secret ? "; " : "");
+    if (change->secret)
+        hf_strbuf_add(out, "a secret was changed");
 }
 
 void hf_config_what_text(const struct hf_config_change *change, struct hf_strbuf *out)
@@ -125,11 +131,7 @@ void hf_config_what_text(const struct hf_config_change *change, struct hf_strbuf
         hf_strbuf_add(out, "removed");
         break;
     case HF_CONFIG_CHANGED:
-        add_key(change, out);
-        if (!change->secret || strcmp(change->from, change->to) != 0)
-            hf_strbuf_addf(out, "%s -> %s%s", change->from, change->to, change->secret ? "; " : "");
-        if (change->secret)
-            hf_strbuf_add(out, "a secret was changed");
+        add_changed(change, out);
         break;
     }
 }

@@ -9,10 +9,36 @@
 #define NAMES(...) ((const char *const[]){__VA_ARGS__, NULL})
 #define GUIDE "docs/how-to/migrate-from-patroni.md"
 
-static const struct {
+struct hint {
     const char *const *names;
-    const char *hint;
-} hints[] = {
+    const char *text;
+};
+
+static const struct hint backup_hints[] = {
+    {NAMES("bucket", "prefix", "s3", "s3_bucket", "url", "uri", "path", "dir", "directory",
+           "destination", "location", "target", "repo", "type"),
+     "Name the location in one key: `repository: s3://BUCKET/PREFIX` or `repository: "
+     "/mnt/backup`."},
+    {NAMES("region", "s3_region", "aws_region"),
+     "Put the line `region = REGION` in the file that backup.credentials names. For a server other "
+     "than Amazon S3, also set backup.endpoint."},
+    {NAMES("access_key", "access_key_id", "aws_access_key_id", "secret_key", "secret_access_key",
+           "aws_secret_access_key"),
+     "Put aws_access_key_id and aws_secret_access_key in a file on every node, and name that file "
+     "in backup.credentials."},
+    {NAMES("retention_days", "retention_policy", "retention_full", "keep_days", "retain", "expire"),
+     "Set the retention period as a duration: `retention: 30d`."},
+    {NAMES("schedule", "cron", "every", "frequency"),
+     "Set the time between base backups as a duration: `interval: 24h`."},
+    {0},
+};
+
+static const struct hint hints[] = {
+    {NAMES("zone", "az", "availability_zone", "region", "datacenter", "dc", "rack", "location"),
+     "Give each node its zone in `site`: `db1: {public: 10.77.0.11, site: eu-central-1a}`."},
+    {NAMES("cert", "cert_file", "key_file", "ca_file", "ssl_cert", "ssl_key", "ssl_ca",
+           "ssl_cert_file", "ssl_key_file", "ssl_ca_file"),
+     "Name your own TLS files in the instance: `certificate: {file: PATH, key: PATH, ca: PATH}`."},
     {NAMES("vip", "vips", "virtual_ip", "virtual_ipaddress", "floating_ip"),
      "Set the virtual IP address in the instance: `address: 10.77.0.101`."},
     {NAMES("ip", "host", "hostname", "connect_address"),
@@ -71,16 +97,18 @@ static const struct {
     {NAMES("callbacks"), "Use `address` to move a virtual IP address, and alerts.command to run a "
                          "script after a failover."},
     {NAMES("watchdog"), "List watchdog under `fencing`, and set its timeout in timings.watchdog."},
+    {0},
 };
 
 const char *hf_hint_for_key(const char *path, const char *name)
 {
+    bool backup = hf_word_in(strcmp, path, NAMES("backup", "shipping"));
     /* In other maps, such as alerts, the same words mean something else. */
-    if (!hf_word_in(strcmp, path, NAMES("", "engine", "timings", "replicas", "copies")))
+    if (!backup && !hf_word_in(strcmp, path, NAMES("", "engine", "timings", "replicas", "copies")))
         return NULL;
-    for (size_t k = 0; k < sizeof(hints) / sizeof(hints[0]); k++)
-        if (hf_word_in(strcasecmp, name, hints[k].names))
-            return hints[k].hint;
+    for (const struct hint *hint = backup ? backup_hints : hints; hint->names; hint++)
+        if (hf_word_in(strcasecmp, name, hint->names))
+            return hint->text;
     return NULL;
 }
 

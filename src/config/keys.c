@@ -73,23 +73,19 @@ static void tell(struct walk *walk, const struct hf_key *key, const char *path, 
     struct hf_strbuf HF_STRBUF_CLEANUP value;
     struct hf_strbuf HF_STRBUF_CLEANUP fallback;
     struct hf_strbuf HF_STRBUF_CLEANUP engines;
-    struct hf_strbuf HF_STRBUF_CLEANUP doc;
-    hf_strbuf_init(&doc);
-    hf_key_describe(key, &doc);
     hf_strbuf_init(&value);
     hf_strbuf_init(&fallback);
     hf_strbuf_init(&engines);
     hf_kind_describe(key, &value);
     add_default(walk, key, entity, &fallback);
     add_engines(key, &engines);
-    walk->failed |= !hf_strbuf_ok(&value) || !hf_strbuf_ok(&fallback) || !hf_strbuf_ok(&engines) ||
-                    !hf_strbuf_ok(&doc);
+    walk->failed |= !hf_strbuf_ok(&value) || !hf_strbuf_ok(&fallback) || !hf_strbuf_ok(&engines);
     const struct hf_config_key row = {.section = walk->section,
                                       .path = path,
                                       .value = value.data,
                                       .fallback = fallback.data,
                                       .change = leaf ? effect_text(key) : "",
-                                      .doc = doc.data,
+                                      .doc = key->doc,
                                       .engines = engines.data,
                                       .required = key->required};
     walk->fn(&row, walk->userdata);
@@ -99,6 +95,8 @@ static void tell_keys(struct walk *walk, const struct hf_key *keys, const char *
                       const void *entity)
 {
     for (const struct hf_key *key = keys; key->name; key++) {
+        if (!hf_key_is_in(key, HF_NAMES_MANUAL))
+            continue;
         char path[HF_READER_PATH_MAX];
         int length =
             snprintf(path, sizeof(path), "%s%s%s", prefix, prefix[0] ? "." : "", key->name);

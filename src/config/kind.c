@@ -183,7 +183,7 @@ void hf_format_map(const struct hf_spec *spec, const struct hf_key *keys, const 
 {
     const char *separator = "{";
     for (const struct hf_key *key = keys; key->name; key++) {
-        if (!hf_key_applies(key, engine_is))
+        if (!hf_key_applies(key, engine_is) || !hf_key_is_in(key, HF_NAMES_RELEASED))
             continue;
         size_t start = out->length;
         hf_strbuf_addf(out, "%s%s: ", separator, hf_key_released(key));

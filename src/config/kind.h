@@ -18,6 +18,9 @@ void hf_kind_format(const struct hf_spec *spec, const struct hf_key *key, const 
 /* Appends what a value looks like, for the reference: "duration, 1s to 1h". */
 void hf_kind_describe(const struct hf_key *key, struct hf_strbuf *out);
 
+/* The index of the choice that a text means, by either of its names; -1 = none. */
+int hf_kind_choice(const struct hf_key *key, const char *text);
+
 /* Appends the range of a number: "1 to 16 or unlimited". */
 void hf_number_range(const struct hf_key *key, struct hf_strbuf *out);
 

@@ -202,10 +202,12 @@ static void choice_fault(struct hf_reader *r, const struct hf_key *key, const st
     hf_strbuf_init(&known);
     for (unsigned i = 0; key->choices[i]; i++)
         hf_strbuf_addf(&known, "%s%s", i ? ", " : "", key->choices[i]);
-    hf_fault(r, yaml,
-             "%s \"%.60s\" is not valid.\n"
-             "  Valid values: %s.",
-             r->path, yaml->text, known.data);
+    if (yaml->type == HF_YAML_SCALAR)
+        hf_fault(r, yaml, "%s \"%.60s\" is not valid.\n  Valid values: %s.", r->path, yaml->text,
+                 known.data);
+    else
+        hf_fault(r, yaml, "%s must be a single value, not a %s.\n  Valid values: %s.", r->path,
+                 yaml->type == HF_YAML_MAP ? "map" : "list", known.data);
 }
 
 /* YAML libraries write on and off as true and false. */
@@ -215,32 +217,41 @@ static bool means(const char *choice, const char *text)
         return true;
     if (strcmp(choice, "off") == 0 && (!strcasecmp(text, "false") || !strcasecmp(text, "no")))
         return true;
-    return strcasecmp(choice, text) == 0;
+    if (strcmp(choice, "true") == 0)
+        return is_true(text);
+    return strcmp(choice, "false") == 0 ? is_false(text) : strcasecmp(choice, text) == 0;
+}
+
+int hf_kind_choice(const struct hf_key *key, const char *text)
+{
+    for (int i = 0; key->choices[i]; i++)
+        if (means(key->choices[i], text) ||
+            (key->former_choices && means(key->former_choices[i], text)))
+            return i;
+    return -1;
 }
 
 static void read_choice(struct hf_reader *r, const struct hf_key *key, const struct hf_yaml *yaml,
                         void *entity)
 {
-    const char *text = hf_read_scalar(r, yaml);
-    if (!text)
+    if (yaml->type == HF_YAML_SCALAR && !hf_read_scalar(r, yaml))
         return;
-    for (unsigned i = 0; key->choices[i]; i++)
-        if (means(key->choices[i], text) ||
-            (key->boolean && (i ? is_true(text) : is_false(text)))) {
-            store(key, entity, i);
-            return;
-        }
-    choice_fault(r, key, yaml);
+    int choice = hf_kind_choice(key, yaml->text);
+    if (choice >= 0)
+        store(key, entity, (uint64_t)choice);
+    else
+        choice_fault(r, key, yaml);
 }
 
 static void format_choice(const struct hf_spec *spec, const struct hf_key *key, const void *entity,
                           struct hf_strbuf *out)
 {
     (void)spec;
+    const char *const *choices = key->former_choices ? key->former_choices : key->choices;
     uint64_t choice = load(key, entity);
-    for (unsigned i = 0; key->choices[i]; i++)
+    for (unsigned i = 0; choices[i]; i++)
         if (i == choice)
-            hf_strbuf_add(out, key->choices[i]);
+            hf_strbuf_add(out, choices[i]);
 }
 
 const struct hf_kind_row hf_kind_numbers[] = {

@@ -55,6 +55,7 @@ config_sources = files(
   'settings_file.c',
   'text.c',
   'tls.c',
+  'translate.c',
   'unit.c',
   'write.c',
   'yaml.c',

@@ -11,8 +11,9 @@ static void add_synonym(const struct hf_key *keys, struct hf_yaml *entry)
     const struct hf_key *key = hf_key_find(keys, entry->key->text);
     if (!key)
         return;
-    if (key->former)
-        entry->synonym = strcmp(entry->key->text, key->name) == 0 ? key->former : key->name;
+    const char *other = key->former ? key->former : key->also;
+    if (other)
+        entry->synonym = strcmp(entry->key->text, key->name) == 0 ? other : key->name;
     if (key->kind == HF_KIND_MAP)
         add_synonyms(key->keys, entry);
     else if (key->keys)

@@ -25,7 +25,7 @@ static bool mentions(const char *text, const char *name)
     for (const char *at = text; (at = strstr(at, name)) != NULL; at++) {
         const char *after = at + strlen(name);
         char before = (char)(at == text ? ' ' : at[-1]);
-        if (before == '`' || before == '.' ||
+        if (before == '`' || before == '.' || strchr(name, '.') ||
             (before == ' ' && after[0] == '.' && islower((unsigned char)after[1])))
             return true;
     }
@@ -34,30 +34,41 @@ static bool mentions(const char *text, const char *name)
 
 static bool quotes_former(const struct hf_reader *r, const char *text, const char *name)
 {
-    for (size_t k = 0; k < HF_READER_FORMER_MAX && r->former[k]; k++)
-        if (strcmp(r->former[k]->name, name) == 0 && strstr(text, r->former[k]->former))
+    for (size_t k = 0; k < HF_READER_FORMER_MAX && r->former[k].written[0]; k++)
+        if (strcmp(r->former[k].manual, name) == 0 && strstr(text, r->former[k].written))
             return true;
     return false;
 }
 
-/* Messages use the current names, which the reader would not find in an older file. */
+/* Messages use the manual's names, which the reader would not find in an older file. */
 static void add_former_names(const struct hf_reader *r, char *text, size_t size)
 {
-    for (size_t k = 0; k < HF_READER_FORMER_MAX && r->former[k]; k++) {
-        const struct hf_key *key = r->former[k];
+    char message[HF_ERROR_TEXT_MAX];
+    (void)snprintf(message, sizeof(message), "%s", text);
+    for (size_t k = 0; k < HF_READER_FORMER_MAX && r->former[k].written[0]; k++) {
+        const struct hf_former_name *name = &r->former[k];
         size_t used = strlen(text);
-        if (mentions(text, key->name) && !quotes_former(r, text, key->name))
+        if (mentions(message, name->manual) && !quotes_former(r, message, name->manual))
             (void)snprintf(text + used, size - used, "\n  This file uses the name `%s` for `%s`.",
-                           key->former, key->name);
+                           name->written, name->manual);
     }
 }
 
-static void note_former_name(struct hf_reader *r, const struct hf_key *key)
+/* Notes the key at r->path if it is a renamed one, written with its released name. */
+static void note_former_name(struct hf_reader *r, const struct hf_key *key, const char *written)
 {
+    struct hf_former_name name;
+    if (!key->twin && !(key->former && strcmp(written, key->former) == 0))
+        return;
+    (void)snprintf(name.written, sizeof(name.written), "%.47s", r->path);
+    (void)hf_key_manual_path(r->where[0] ? hf_instance_keys : hf_cluster_keys, r->path, name.manual,
+                             sizeof(name.manual));
     size_t k = 0;
-    while (k + 1 < HF_READER_FORMER_MAX && r->former[k] && r->former[k] != key)
+    while (k + 1 < HF_READER_FORMER_MAX && r->former[k].written[0] &&
+           strcmp(r->former[k].written, name.written) != 0)
         k++;
-    r->former[k] = key;
+    if (strcmp(name.written, name.manual) != 0)
+        r->former[k] = name;
 }
 
 /* What nobody sees in the text is named: it is why a value that looks right is refused. */
@@ -147,7 +158,8 @@ static const struct hf_key *only_home(const struct hf_key *keys, const char *nam
 {
     const struct hf_key *home = NULL;
     for (const struct hf_key *key = keys; key->name; key++) {
-        if (key->kind != HF_KIND_MAP || !hf_key_find(key->keys, name))
+        if (key->kind != HF_KIND_MAP || !hf_key_is_in(key, HF_NAMES_MANUAL) ||
+            !hf_key_find(key->keys, name))
             continue;
         if (home)
             return NULL;
@@ -156,7 +168,8 @@ static const struct hf_key *only_home(const struct hf_key *keys, const char *nam
     return home;
 }
 
-/* A time that stands in the wrong map: `within` beside `recovery`, `patience` in an instance. */
+/* A time that stands in the wrong map: `within` beside `recovery`, `failover_delay` in an instance.
+ */
 static bool misplaced(struct hf_reader *r, const struct hf_key *keys, const struct hf_yaml *name)
 {
     const struct hf_key *const tables[] = {keys, hf_cluster_keys, hf_instance_keys};
@@ -230,8 +243,9 @@ static void unknown_key(struct hf_reader *r, const struct hf_key *keys, const st
     char known[400] = "";
     size_t used = 0;
     for (const struct hf_key *key = keys; key->name && used < sizeof(known); key++)
-        used += (size_t)snprintf(known + used, sizeof(known) - used, "%s%s", used ? ", " : "",
-                                 key->name);
+        if (hf_key_is_in(key, HF_NAMES_MANUAL))
+            used += (size_t)snprintf(known + used, sizeof(known) - used, "%s%s", used ? ", " : "",
+                                     key->name);
     hf_fault(r, name,
              "unknown key \"%.60s\".\n"
              "  Valid keys here: %s.",
@@ -248,6 +262,19 @@ static const char *engines_text(const struct hf_key *key, char *text, size_t siz
             used += (size_t)snprintf(text + used, size - used, "%s%s", used ? " or " : "",
                                      hf_engine(i)->word);
     return text;
+}
+
+/* Reports a moved key that stands in both of its maps, at the released one. */
+static void check_twin(struct hf_reader *r, const struct hf_key *key, const struct hf_yaml *entry)
+{
+    char manual[HF_READER_PATH_MAX];
+    const struct hf_yaml *twin = hf_yaml_at(r->root, key->twin);
+    (void)hf_key_manual_path(hf_cluster_keys, r->path, manual, sizeof(manual));
+    if (twin && strcmp(manual, key->twin) == 0)
+        hf_fault(r, entry->key,
+                 "\"%s\" and \"%s\" on line %u are two names for the same key.\n"
+                 "  Keep only `%s`.",
+                 r->path, manual, twin->key->line, manual);
 }
 
 static void read_entry(struct hf_reader *r, const struct hf_key *keys, const struct hf_yaml *map,
@@ -284,8 +311,9 @@ static void read_entry(struct hf_reader *r, const struct hf_key *keys, const str
                  entry->key->text, engines_text(key, engines, sizeof(engines)));
     else {
         size_t length = path_push(r, entry->key->text);
-        if (strcmp(entry->key->text, key->name) != 0)
-            note_former_name(r, key);
+        if (key->twin)
+            check_twin(r, key, entry);
+        note_former_name(r, key, entry->key->text);
         hf_kind_read(r, key, entry, entity);
         r->path[length] = '\0';
     }
@@ -302,7 +330,7 @@ static void missing_key(struct hf_reader *r, const struct hf_key *key, const str
     else
         hf_fault(r, map,
                  "%s is missing: %s.\n"
-                 "  Add the key; `holdfast sample` prints an example.",
+                 "  Add the key; `holdfast sample --all` prints an example.",
                  r->path, key->doc);
     r->path[length] = '\0';
 }

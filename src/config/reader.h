@@ -8,9 +8,14 @@
 #include "config/yaml.h"
 
 #define HF_READER_PATH_MAX 192
-#define HF_READER_FORMER_MAX 8
+#define HF_READER_FORMER_MAX 16
 
 struct hf_resolver;
+
+/* A key that the file writes with its released name, as two dotted paths. */
+struct hf_former_name {
+    char written[48], manual[48];
+};
 
 struct hf_reader {
     const char *file_name;
@@ -30,7 +35,7 @@ struct hf_reader {
     const struct hf_resolver *resolver; /* NULL = host names are already resolved (resolve.h) */
     struct hf_strbuf *comments;         /* receives the resolver's results */
     bool unresolved;                    /* the resolver objected to an address */
-    const struct hf_key *former[HF_READER_FORMER_MAX]; /* keys written with their former names */
+    struct hf_former_name former[HF_READER_FORMER_MAX]; /* unused ones are empty */
     const struct hf_yaml *root;
     const struct hf_yaml *nodes[HF_NODES_MAX]; /* where each slot stands, NULL = free */
     const struct hf_yaml *instances[HF_INSTANCES_MAX];

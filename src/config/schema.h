@@ -16,6 +16,7 @@
 #include <stdint.h>
 
 #include "config/config.h"
+#include "config/translate.h"
 
 /* What a value is; each kind has a row in kind.c. */
 enum hf_kind {
@@ -72,7 +73,13 @@ typedef void hf_key_reader(struct hf_reader *r, const struct hf_key *key,
 struct hf_key {
     const char *name;
     enum hf_kind kind;
-    const char *former; /* name up to 0.2.0: still read, and written wherever a program reads it */
+    const char *former; /* released name: still read, and written wherever a program reads it */
+    const char *also;   /* another name that is only read; not together with `former` */
+    /* A key that moved to another map has a row in each. `twin` is the path of the other row from
+     * the top of the file. `only` says which names have this row, with all rows below it; 0 = both.
+     */
+    enum hf_key_names only;
+    const char *twin;
     bool required;
     bool shown; /* stands in the sample file although it is not required */
     size_t offset;
@@ -82,9 +89,9 @@ struct hf_key {
     bool negated; /* switch: the field stores the opposite */
     bool unlimited;       /* number: `unlimited` is a value, stored as the largest of the field */
     size_t stated_offset; /* number: `auto` is a value; a bool there says that it is not that */
-    const char *const *choices; /* ends with NULL */
-    bool boolean;               /* choice: false means the first choice, and true the second */
-    const struct hf_key *keys;  /* map, list: the nested table */
+    const char *const *choices;        /* ends with NULL */
+    const char *const *former_choices; /* their released names, in the same order */
+    const struct hf_key *keys;         /* map, list: the nested table */
     const char *alone;   /* map, node: a single value in its place is the value of this key */
     size_t count_offset; /* list, relation: a uint8_t, or a uint16_t if max needs that */
     size_t stride;       /* list: bytes of an item */
@@ -110,14 +117,20 @@ extern const struct hf_key hf_certificate_keys[];               /* schema_tls.c 
 /* kind_number.c: engine.version. Of a release series such as 8.4, it stores the first number. */
 hf_key_reader hf_read_version;
 
-/* The key of a table by either of its names, NULL = unknown. */
+/* The key of a table by any of its names, NULL = unknown. */
 const struct hf_key *hf_key_find(const struct hf_key *keys, const char *name);
 
 /* The known key that name most likely means, NULL = none is near. */
 const struct hf_key *hf_key_nearest(const struct hf_key *keys, const char *name);
 
-/* Appends the documentation of the key, with its former name. */
-void hf_key_describe(const struct hf_key *key, struct hf_strbuf *out);
+/* Writes a dotted path below `keys` with the manual's names. Returns its key, NULL = unknown. */
+const struct hf_key *hf_key_manual_path(const struct hf_key *keys, const char *path, char *ret,
+                                        size_t size);
+
+static inline bool hf_key_is_in(const struct hf_key *key, enum hf_key_names names)
+{
+    return !key->only || key->only == names;
+}
 
 /* The name that every released version reads. */
 static inline const char *hf_key_released(const struct hf_key *key)

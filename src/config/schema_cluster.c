@@ -260,7 +260,7 @@ static const struct hf_key names_keys[] = {
      .unset = "none",
      .example = "/etc/hosts",
      .doc = "hosts file in which every node publishes each instance's network_name. Holdfast "
-            "changes only its own marked block of lines"},
+            "changes only its own block of lines"},
     {0},
 };
 
@@ -271,7 +271,7 @@ const struct hf_key hf_cluster_keys[] = {
      CLUSTER(name),
      .effect = HF_EFFECT_FIXED,
      .unset = "none",
-     .example = "bts-prod",
+     .example = "prod",
      .doc = "name of the cluster, used in disk reservation keys and reports"},
     {.name = "edition",
      .kind = HF_KIND_CHOICE,
@@ -326,15 +326,12 @@ const struct hf_key hf_cluster_keys[] = {
      .doc = "destinations for alerts"},
     {.name = "backup",
      .former = "shipping",
-     .alone = "folder",
+     .alone = "repository",
      .kind = HF_KIND_MAP,
      .keys = hf_shipping_keys,
      .doc = "base backups and archiving of WAL or binary logs. Enable them for an instance with "
             "its own `backup` key"},
-    {.name = "marks",
-     .kind = HF_KIND_MAP,
-     .keys = hf_marks_keys,
-     .doc = "schedules for restore points and restore tests"},
+    {.name = "marks", .only = HF_NAMES_RELEASED, .kind = HF_KIND_MAP, .keys = hf_marks_keys},
     {.name = "poolers",
      .kind = HF_KIND_LIST,
      CLUSTER(poolers),
@@ -408,14 +405,14 @@ const struct hf_key hf_node_keys[] = {
      .doc = "the node's IP address in the private network, set for all nodes or for none. A "
             "cluster with one network can add it while running"},
     {.name = "site",
+     .also = "zone",
      .kind = HF_KIND_WORD,
      NODE(site),
      .unset = "none",
      .example = "a",
-     .doc = "label of the node's room, building or availability zone. If the synchronous members "
-            "of a new replicated instance are at several sites, its commits wait for a replica at "
-            "another site (replicas.cross_site). With labels, holdfast plan also reports the loss "
-            "of a whole site"},
+     .doc = "the node's zone, such as a room or an availability zone. It determines the default of "
+            "replicas.cross_site, and holdfast plan reports the loss of each zone. The key can "
+            "also be written as `zone`"},
     {.name = "role",
      .kind = HF_KIND_CHOICE,
      NODE(role),

@@ -19,23 +19,21 @@ const struct hf_key hf_copies_keys[] = {
      .engines = HF_CAN_COPY,
      .example = "all",
      .doc = "whether a commit waits for all synchronous replicas, or for any replicas.required of "
-            "them (at least one). `quorum` needs replicated storage. MariaDB can wait for only "
-            "one replica, so `all` then needs replicas.preferred of at most 1. If the key is "
-            "omitted, an existing instance keeps its rule, but a MariaDB instance changes to "
-            "`quorum` when it gets a third member"},
+            "them (at least one). `quorum` needs replicated storage. If the key is omitted, an "
+            "existing instance keeps its rule, but a MariaDB instance changes to `quorum` when it "
+            "gets a third member"},
     {.name = "cross_site",
      .kind = HF_KIND_CHOICE,
      COPIES(cross_site),
      .choices = cross_site_names,
      .unset = "off",
-     .varies = "for a new instance, required at three or more sites, preferred at two",
+     .varies = "for a new instance, required with three or more zones, preferred with two",
      .engines = HF_CAN_COPY,
      .example = "off",
-     .doc = "whether a commit waits for a replica at another site than the primary's, according "
-            "to the nodes' site labels. If no such replica responds, `preferred` continues within "
-            "one site and `required` blocks. It needs replicated storage. The default counts the "
-            "sites of "
-            "the synchronous members. If the key is omitted, an existing instance keeps its value"},
+     .doc = "whether a commit waits for a replica in another zone (a node's `site`) than the "
+            "primary's. If no such replica responds, `preferred` continues within one zone and "
+            "`required` blocks. It needs replicated storage. The default counts the zones of the "
+            "synchronous members. If the key is omitted, an existing instance keeps its value"},
     {.name = "required",
      .kind = HF_KIND_NUMBER,
      COPIES(required),
@@ -48,7 +46,7 @@ const struct hf_key hf_copies_keys[] = {
          "minimum number of synchronous replicas, enforced once they have caught up. If too few "
          "respond, commits block without a timeout. Taking a failed replica offline unblocks "
          "the commits. With replicas.cross_site, the default is 1 only if that is required, or "
-         "if two synchronous members survive the loss of any site. The maximum for MariaDB is 1"},
+         "if two synchronous members survive the loss of any zone. The maximum for MariaDB is 1"},
     {.name = "preferred",
      .kind = HF_KIND_NUMBER,
      COPIES(preferred),
@@ -65,7 +63,7 @@ const struct hf_key hf_copies_keys[] = {
      .effect = HF_EFFECT_NEXT_START,
      .unset = "none",
      .engines = HF_CAN_COPY,
-     .example = "/etc/holdfast/msgbox.copies",
+     .example = "/etc/holdfast/orders.replication",
      .doc = "file with the replication user on its first line and the password on its second. It "
             "must exist on each node, readable only by root"},
     {.name = "failover_delay",

@@ -18,7 +18,7 @@ const struct hf_key hf_disk_keys[] = {
      .kind = HF_KIND_PATH,
      DISK(mount),
      .unset = "not mounted",
-     .example = "/srv/msgbox",
+     .example = "/srv/orders",
      .doc = "mount point"},
     {.name = "options",
      .kind = HF_KIND_OPTIONS,
@@ -36,7 +36,7 @@ const struct hf_key hf_disk_keys[] = {
      .kind = HF_KIND_PATH,
      DISK(key_file),
      .unset = "not encrypted",
-     .example = "/etc/holdfast/msgbox.key",
+     .example = "/etc/holdfast/orders.key",
      .doc = "file on every possible owner that unlocks the device, which is encrypted with LUKS"},
     {0},
 };

@@ -1,4 +1,4 @@
-/* The keys under backup and marks. */
+/* The keys under backup, and the released map `marks`, whose keys moved there. */
 #include "config/schema.h"
 
 #define SHIPPING(field) HF_FIELD(hf_cluster_spec, shipping.field)
@@ -6,16 +6,39 @@
 #define DAY (86400 * SECOND)
 #define SCRIPT "Put the command in a script, and install the script on every node."
 
+/* What the two rows of a moved key share. */
+#define POINT_INTERVAL                                                                             \
+    .kind = HF_KIND_DURATION, SHIPPING(mark_ms), .min = 5 * SECOND, .max = 365 * DAY,              \
+    .unset = "never", .example = "15min"
+#define TEST_INTERVAL                                                                              \
+    .kind = HF_KIND_DURATION, SHIPPING(drill_ms), .min = 10 * SECOND, .max = 365 * DAY,            \
+    .unset = "never", .example = "7d"
+#define TEST_DIRECTORY                                                                             \
+    .kind = HF_KIND_PATH, SHIPPING(scratch), .unset = "none", .example = "/srv/spare"
+
 static const char *const compressions[] = {"zstd", "none", NULL};
 
+static const struct hf_key restore_test_keys[] = {
+    {.name = "interval",
+     .twin = "marks.drill",
+     TEST_INTERVAL,
+     .doc = "interval between automatic restore tests"},
+    {.name = "directory",
+     .twin = "marks.scratch",
+     TEST_DIRECTORY,
+     .doc = "directory into which restore tests restore the databases"},
+    {0},
+};
+
 const struct hf_key hf_shipping_keys[] = {
-    {.name = "folder",
+    {.name = "repository",
+     .former = "folder",
      .kind = HF_KIND_STORE,
      SHIPPING(folder),
      .effect = HF_EFFECT_NEXT_START,
      .unset = "none",
      .example = "s3://backups/holdfast",
-     .doc = "repository for archived logs, base backups and restore points: a directory that "
+     .doc = "location of archived logs, base backups and restore points: a directory that "
             "every node mounts, s3://BUCKET/PREFIX, or REMOTE:PATH for an rclone remote"},
     {.name = "endpoint",
      .kind = HF_KIND_TEXT,
@@ -77,16 +100,17 @@ const struct hf_key hf_shipping_keys[] = {
      .example = "/usr/local/bin/unpack %i %d '%t'",
      .doc = "shell command that restores a base backup of your own backup tool into the empty "
             "directory %d. If set, Holdfast takes no base backups"},
-    {.name = "keep",
+    {.name = "retention",
+     .former = "keep",
      .kind = HF_KIND_DURATION,
      SHIPPING(keep_ms),
      .min = 10 * SECOND,
      .max = 3650 * DAY,
      .unset = "168h",
-     .example = "336h",
-     .doc = "retention period for restore points and for the base backups and logs in "
-            "backup.folder"},
-    {.name = "base_every",
+     .example = "14d",
+     .doc = "how long the repository keeps restore points, base backups and logs"},
+    {.name = "interval",
+     .former = "base_every",
      .kind = HF_KIND_DURATION,
      SHIPPING(base_ms),
      .min = 10 * SECOND,
@@ -94,31 +118,22 @@ const struct hf_key hf_shipping_keys[] = {
      .unset = "24h",
      .example = "12h",
      .doc = "interval between base backups"},
+    {.name = "restore_point_interval",
+     .only = HF_NAMES_MANUAL,
+     .twin = "marks.every",
+     POINT_INTERVAL,
+     .doc = "interval between automatic restore points"},
+    {.name = "restore_test",
+     .only = HF_NAMES_MANUAL,
+     .kind = HF_KIND_MAP,
+     .keys = restore_test_keys,
+     .doc = "automatic restore tests. They need both keys and backup.restore_point_interval"},
     {0},
 };
 
 const struct hf_key hf_marks_keys[] = {
-    {.name = "every",
-     .kind = HF_KIND_DURATION,
-     SHIPPING(mark_ms),
-     .min = 5 * SECOND,
-     .max = 365 * DAY,
-     .unset = "never",
-     .example = "15min",
-     .doc = "interval between automatic restore points"},
-    {.name = "drill",
-     .kind = HF_KIND_DURATION,
-     SHIPPING(drill_ms),
-     .min = 10 * SECOND,
-     .max = 365 * DAY,
-     .unset = "never",
-     .example = "168h",
-     .doc = "interval between automatic restore tests"},
-    {.name = "scratch",
-     .kind = HF_KIND_PATH,
-     SHIPPING(scratch),
-     .unset = "none",
-     .example = "/srv/spare",
-     .doc = "directory into which restore tests restore the databases"},
+    {.name = "every", .twin = "backup.restore_point_interval", POINT_INTERVAL},
+    {.name = "drill", .twin = "backup.restore_test.interval", TEST_INTERVAL},
+    {.name = "scratch", .twin = "backup.restore_test.directory", TEST_DIRECTORY},
     {0},
 };

@@ -96,12 +96,32 @@ __attribute__((format(printf, 3, 4))) static int fault(struct builder *b, const 
     return HF_CONFIG_INVALID;
 }
 
+/* The line of the first Markdown code fence, counted from 1; 0 = there is none. */
+static size_t fence_line(const char *text, size_t length)
+{
+    size_t line = 1;
+    bool indenting = true;
+    for (size_t at = 0; at + 3 <= length; at++) {
+        if (indenting && (memcmp(text + at, "```", 3) == 0 || memcmp(text + at, "~~~", 3) == 0))
+            return line;
+        bool ends = text[at] == '\n' || (text[at] == '\r' && text[at + 1] != '\n');
+        line += ends;
+        indenting = ends || (indenting && text[at] == ' ');
+    }
+    return 0;
+}
+
 static int syntax_fault(struct builder *b, const yaml_parser_t *parser)
 {
     if (parser->error == YAML_MEMORY_ERROR)
         return -ENOMEM;
     if (b->lenient && !hf_text_check_file(b->file_name, b->text, b->length, b->errors))
         return HF_CONFIG_INVALID;
+    size_t fence = fence_line(b->text, b->length);
+    if (fence)
+        return fault(b, &(yaml_mark_t){.line = fence - 1},
+                     "this line is a Markdown code fence, not YAML.\n"
+                     "  Remove the opening and the closing fence, and any text outside them.");
     const char *unseen = hf_text_invisible_near(b->text, b->length, parser->problem_mark.line + 1);
     if (unseen)
         return fault(b, &parser->problem_mark,

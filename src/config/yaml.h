@@ -44,6 +44,8 @@ const struct hf_yaml *hf_yaml_root(const struct hf_yaml_document *document);
 
 /* Lookups that take NULL and the wrong type, and then find nothing. */
 const struct hf_yaml *hf_yaml_get(const struct hf_yaml *map, const char *key);
+/* By a dotted path, such as "timings.token". */
+const struct hf_yaml *hf_yaml_at(const struct hf_yaml *map, const char *path);
 /* In a list; one value alone is a list of it. Names are compared without case. */
 const struct hf_yaml *hf_yaml_nth(const struct hf_yaml *list, unsigned index);
 const struct hf_yaml *hf_yaml_item(const struct hf_yaml *list, const char *text);

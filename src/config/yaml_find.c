@@ -1,5 +1,6 @@
 #include "config/yaml.h"
 
+#include <stdio.h>
 #include <string.h>
 #include <strings.h>
 
@@ -12,6 +13,15 @@ const struct hf_yaml *hf_yaml_get(const struct hf_yaml *map, const char *key)
             (child->synonym && strcmp(child->synonym, key) == 0))
             return child;
     return NULL;
+}
+
+const struct hf_yaml *hf_yaml_at(const struct hf_yaml *map, const char *path)
+{
+    char parts[HF_PATH_MAX];
+    (void)snprintf(parts, sizeof(parts), "%s", path);
+    for (char *rest = parts; rest;)
+        map = hf_yaml_get(map, strsep(&rest, "."));
+    return map;
 }
 
 const struct hf_yaml *hf_yaml_nth(const struct hf_yaml *list, unsigned index)

@@ -183,7 +183,7 @@ static void import(struct hf_importing *importing, const char *corosync)
     for (unsigned f = 0; f < importing->count; f++)
         hf_import_write_instance(importing, &importing->found[f]);
     if (importing->count == 0)
-        hf_import_lost(importing, "", 0, "Run `holdfast sample` to see an example instance.",
+        hf_import_lost(importing, "", 0, "Run `holdfast sample --all` to see an example instance.",
                        "the CIB has no resource that can be converted to an instance");
     tell_parts(importing);
     hf_import_tell_constraints(importing);

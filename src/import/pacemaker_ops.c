@@ -14,7 +14,7 @@
     "the node."
 #define NO_HALT                                                                                    \
     "There is no equivalent setting: Holdfast restarts a failed instance, then moves it (see "     \
-    "`failure` in `holdfast sample`). To ignore failed health checks, " UNWATCHED
+    "`failure` in `holdfast sample --all`). To ignore failed health checks, " UNWATCHED
 #define KILLED "No action needed: a server that does not stop within stop_timeout is killed."
 
 /* The first that fits. NULL = any. */
@@ -106,6 +106,6 @@ void hf_import_tell_operations(struct hf_importing *importing)
     if (watched)
         hf_import_left(importing, "monitor", 0,
                        "No action needed: each engine type has a built-in health check. To tune "
-                       "it, see `health` in `holdfast sample`.",
+                       "it, see `health` in `holdfast sample --all`.",
                        "the settings of monitor operations were not imported");
 }

@@ -35,7 +35,7 @@ static void tell(struct hf_importing *importing, const char *where, json_int_t l
 {
     if (lost->length)
         hf_import_lost(importing, where, line,
-                       "Run `holdfast sample` to see the available settings.",
+                       "Run `holdfast sample --all` to see the available settings.",
                        "cannot import %s: %s", what, lost->data);
     if (settled->length)
         hf_import_left(importing, where, line,

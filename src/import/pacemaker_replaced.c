@@ -146,7 +146,8 @@ static void tell_parameter(struct hf_importing *importing, const json_t *resourc
         hf_import_lost(importing, id, line, parameter->advice, "cannot import %s: %s",
                        parameter->name, hf_is_secret("", value) ? HF_SECRET_HIDDEN : value);
     else if (parameter->seconds && !hf_import_seconds(value))
-        hf_import_lost(importing, id, line, "Run `holdfast sample` to see the expected format.",
+        hf_import_lost(importing, id, line,
+                       "Run `holdfast sample --all` to see the expected format.",
                        "%s is %s, which is not a valid duration for %s", parameter->name, value,
                        parameter->key);
     else if (parameter->odd && strcmp(value, parameter->odd) == 0)

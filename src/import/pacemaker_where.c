@@ -343,7 +343,7 @@ void hf_import_tell_constraints(struct hf_importing *importing)
                            score);
         else if (!kind[0])
             hf_import_lost(importing, id, line_of(constraint),
-                           "Run `holdfast sample` to see the available instance settings.",
+                           "Run `holdfast sample --all` to see the available instance settings.",
                            "this constraint has no equivalent in Holdfast");
     }
 }

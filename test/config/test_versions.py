@@ -7,6 +7,8 @@ The daemon of test_config.py answers, and has two earlier versions.
 """
 
 import json
+import re
+import subprocess
 import sys
 import unittest
 
@@ -74,6 +76,48 @@ class History(unittest.TestCase):
             code, out, err = daemon.run("config", "show", "9")
         self.assertEqual((code, out), (REFUSED, ""))
         self.assertIn("there is no version 9", err)
+
+
+class KeyNames(unittest.TestCase):
+    RELEASED = "    ship: folder\nshipping: {folder: /mnt/b}\nmarks: {every: 1h}\n"
+
+    class Older(Daemon):
+        """Refuses the newer key names as 0.3.0 does."""
+
+        def answer(self, request):
+            if request["verb"] == "export":
+                return {"ok": True, "data": {"text": self.texts[0], "version": 7}}
+            if request["verb"] == "apply" and re.search("repository|wrong", request["text"]):
+                self.asked.pop()
+                line = len(request["text"].splitlines())
+                return {"ok": False, "error": {"code": "bad-file", "text": f"{request['file_name']}:{line}:1: refused"}}
+            return super().answer(request)
+
+    def test_export(self):
+        text = cluster_yaml(extra=self.RELEASED)
+        with Daemon([text]) as daemon:
+            self.assertEqual(daemon.run("export"), (OK, text, ""))
+            code, out, _ = daemon.run("export", "--manual-names")
+            self.assertEqual(code, OK)
+            self.assertIn("backup: {repository: /mnt/b, restore_point_interval: 1h}\n", out)
+            self.assertNotRegex(out, "ship|folder|marks")
+            self.assertEqual(daemon.run("config", "diff", "-", text=out)[0], OK)
+
+    def test_edit_with_an_older_daemon(self):
+        with self.Older([cluster_yaml(extra=self.RELEASED)]) as daemon:
+            done = subprocess.run(
+                [test_config.HOLDFAST, "config", "edit"], capture_output=True, text=True, timeout=60, check=False,
+                env={"HOLDFAST_SOCKET": daemon.path, "PATH": "/usr/bin", "TMPDIR": daemon.folder.name,
+                     "EDITOR": "sed -i 's/restore_point_interval: 1h/restore_point_interval: 2h/'"})
+            self.assertEqual(done.returncode, OK, done.stderr)
+            self.assertIn("shipping: {folder: /mnt/b}\nmarks: {every: 2h}\n", daemon.applied())
+
+    def test_errors_keep_the_lines_of_the_file(self):
+        text = "\n" * 50 + cluster_yaml(main=("wrong",))
+        with self.Older() as daemon:
+            code, _, err = daemon.run("apply", "-", text=text)
+        self.assertEqual((code, daemon.applied()), (test_config.FILE, None))
+        self.assertIn(f":{len(text.splitlines())}:1: refused", err)
 
 
 class Rollback(unittest.TestCase):

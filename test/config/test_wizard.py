@@ -370,7 +370,14 @@ class Sample(unittest.TestCase):
         code, out, _ = test_config.run("sample")
         self.assertEqual(code, OK)
         self.assertIn("# ", out)
-        self.assertEqual(test_config.run("plan", "-", text=out)[0] in (OK, 8), True)
+        self.assertEqual(test_config.run("plan", "-", text=out)[::2], (OK, ""))
+
+    def test_all_keys_have_the_names_of_the_manual(self):
+        code, out, _ = test_config.run("sample", "--all")
+        self.assertEqual(code, OK)
+        self.assertIn("#restore_test:", out)
+        self.assertNotRegex(out, r"(?i)\b(copies|copy|ship\w*|marks?|patience|folder|bts|msgbox)\b")
+        self.assertEqual(test_config.run("plan", "-", text=out)[::2], (OK, ""))
 
 
 if __name__ == "__main__":

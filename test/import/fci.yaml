@@ -26,4 +26,4 @@ instances:
 # - crm_config: omitted properties: start-failure-is-fatal
 #     No action needed: Holdfast handles this automatically.
 # - monitor: the settings of monitor operations were not imported
-#     No action needed: each engine type has a built-in health check. To tune it, see `health` in `holdfast sample`.
+#     No action needed: each engine type has a built-in health check. To tune it, see `health` in `holdfast sample --all`.

@@ -26,7 +26,7 @@ instances:
 # - MSSQL.Ha: cannot import mssql_args: -T1222 -T3226
 #     Holdfast passes no arguments to the server. Set trace flags under engine.settings (traceflag.traceflag0: 1222), and set engine.data to the directory of -d and -l.
 # - MSSQL.Ha: cannot import parameters: monitor_polcy
-#     Run `holdfast sample` to see the available settings.
+#     Run `holdfast sample --all` to see the available settings.
 # - MSSQL.Ha: omitted parameters: status_file, login_retries
 #     No action needed: Holdfast handles this automatically.
 # - array: this resource logs in to the iSCSI target on the active node; Holdfast does not manage iSCSI sessions

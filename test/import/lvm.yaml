@@ -20,4 +20,4 @@ instances:
 
 # Remaining tasks and notes:
 # - monitor: the settings of monitor operations were not imported
-#     No action needed: each engine type has a built-in health check. To tune it, see `health` in `holdfast sample`.
+#     No action needed: each engine type has a built-in health check. To tune it, see `health` in `holdfast sample --all`.

@@ -36,7 +36,7 @@ instances:
 # - orders-db: cannot import these options of the parameter start_opt: ssl_passphrase_command -B 9000
 #     Add the equivalent settings under engine.settings.
 # - orders-db: cannot import parameters: pglibs
-#     Run `holdfast sample` to see the available settings.
+#     Run `holdfast sample --all` to see the available settings.
 # - orders-db: omitted parameters: monitor_user
 #     No action needed: Holdfast handles this automatically.
 # - orders-fs: omitted mount options: _netdev,nofail
@@ -44,7 +44,7 @@ instances:
 # - orders-ip: omitted parameters: nic
 #     No action needed: Holdfast handles this automatically.
 # - orders-db: cannot import utilization: licences
-#     Run `holdfast sample` to see the available settings.
+#     Run `holdfast sample --all` to see the available settings.
 # - bills-db: the CIB does not show whether the server is MariaDB or MySQL; MariaDB was assumed
 #     Run `mysqld --version` on a node. If the output does not contain MariaDB, change engine.type to mysql, which needs MySQL 8.0.30 or later.
 # - bills-db: the configuration file /etc/my.cnf is local to each node and will not be read
@@ -60,6 +60,6 @@ instances:
 # - bills-db: the resource had no monitor operation; Holdfast will monitor it, and restart or move it on failure
 #     No action needed. To ignore failures as Pacemaker did, set `health: {level: 0}`, which applies to the whole instance.
 # - monitor: the settings of monitor operations were not imported
-#     No action needed: each engine type has a built-in health check. To tune it, see `health` in `holdfast sample`.
+#     No action needed: each engine type has a built-in health check. To tune it, see `health` in `holdfast sample --all`.
 # - branch: this is a pacemaker_remote node, not a cluster member
 #     To run instances on this node, join it as a full member.

@@ -28,4 +28,4 @@ instances:
 # - ipmi-pg1: the options and passwords for fence_ipmilan must be added to /etc/holdfast/fence.conf
 #     Copy the options from the CIB to that file on every node, and make it readable only by root.
 # - monitor: the settings of monitor operations were not imported
-#     No action needed: each engine type has a built-in health check. To tune it, see `health` in `holdfast sample`.
+#     No action needed: each engine type has a built-in health check. To tune it, see `health` in `holdfast sample --all`.

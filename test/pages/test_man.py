@@ -80,6 +80,8 @@ class Man(unittest.TestCase):
         rows = [name for path in sorted(source.glob("schema_*.c"))
                 for name in re.findall(r'\{\.name = "([a-z_]+)"', path.read_text())]
         shown_keys = [key["path"].split(".")[-1] for key in TABLES["keys"]]
+        older = re.findall(r"(?m) (marks)\.([a-z]+)$", (source / "../../pages/prose/cluster.yaml.txt").read_text())
+        shown_keys += {part for path in older for part in path}
         self.assertEqual(set(shown_keys), set(rows))
         self.assertGreaterEqual(len(shown_keys), len(rows))
 

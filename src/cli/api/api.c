@@ -60,7 +60,7 @@ json_t *hf_api_pass(const json_t *request)
     int r = 0;
     do
         r = hf_control_stream(request, wait_ms(request), on_event, NULL, &reply, &error);
-    while (r == 0 && (r = hf_answer_without_edits(request, &reply, &error)) == 0 &&
+    while (r == 0 && (r = hf_answer_for_older(request, &reply, &error)) == 0 &&
            hf_answer_again(&reply, &tries));
     return r == 0 ? reply : unanswered(r, &error);
 }

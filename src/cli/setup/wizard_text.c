@@ -3,6 +3,7 @@
 
 #include "cli/setup/wizard.h"
 #include "config/config.h"
+#include "config/translate.h"
 
 /* Before the line that begins with key. */
 static const struct {
@@ -10,7 +11,7 @@ static const struct {
 } comments[] = {
     {"cluster:",
      "# Written by `holdfast setup`. After editing this file, run holdfast apply FILE.\n"
-     "# For all available keys, see holdfast sample and cluster.yaml(5).\n"},
+     "# For all available keys, see holdfast sample --all and cluster.yaml(5).\n"},
     {"networks:", "\n# Clients use the public network. Cluster traffic uses every network.\n"},
     {"witness:", "\n# The witness provides a tie-breaking quorum vote (docs/how-to/witness.md).\n"},
     {"nodes:", "\n# A passive node is a spare that stays empty until a failover needs it.\n"
@@ -32,9 +33,13 @@ static void add_comment(const char *line, struct hf_strbuf *out)
 int hf_wizard_text(const struct hf_spec *spec, struct hf_strbuf *out)
 {
     struct hf_strbuf HF_STRBUF_CLEANUP plain;
+    struct hf_strbuf HF_STRBUF_CLEANUP released;
     hf_strbuf_init(&plain);
-    if (hf_config_write(spec, &plain) < 0)
+    hf_strbuf_init(&released);
+    if (hf_config_write(spec, &released) < 0)
         return -ENOMEM;
+    hf_config_translate(released.data, HF_NAMES_MANUAL, &plain);
+    out->failed |= !hf_strbuf_ok(&plain);
     for (const char *line = plain.data; *line;) {
         const char *end = strchr(line, '\n');
         size_t length = end ? (size_t)(end - line) + 1 : strlen(line);

@@ -20,6 +20,7 @@
 #include "cli/read_file.h"
 #include "cli/verbs/apply_text.h"
 #include "cli/verbs/config_versions.h"
+#include "config/translate.h"
 
 #define VERB "config"
 #define MARKER "# holdfast-base-version:"
@@ -51,7 +52,8 @@ static int fetch(long long *version, struct hf_strbuf *out)
     const json_t *data = json_object_get(reply, "data");
     *version = hf_json_int(data, "version");
     hf_strbuf_clear(out);
-    hf_strbuf_addf(out, HEADER "%s", *version, hf_json_text(data, "text"));
+    hf_strbuf_addf(out, HEADER, *version);
+    hf_config_translate(hf_json_text(data, "text"), HF_NAMES_MANUAL, out);
     return HF_EXIT_OK;
 }
 

@@ -8,6 +8,7 @@
 #include "cli/backup/backup.h"
 #include "cli/options.h"
 #include "cli/verbs.h"
+#include "config/translate.h"
 #include "driver/ship/access.h"
 #include "ship/configuration.h"
 
@@ -17,7 +18,7 @@ struct repository {
     const char *location, *key, *credentials, *endpoint;
 };
 
-/* As in backup.folder, but a directory may be relative. */
+/* As in backup.repository, but a directory may be relative. */
 static struct hf_ship_path folder_of(const char *location)
 {
     char real[PATH_MAX];
@@ -30,7 +31,18 @@ static struct hf_ship_path folder_of(const char *location)
     return hf_ship_path("%s/%s", realpath(".", real) ? real : "", folder.text);
 }
 
-static int print_saved(const struct repository *from)
+static int print(const char *text, bool manual_names)
+{
+    struct hf_strbuf HF_STRBUF_CLEANUP out;
+    hf_strbuf_init(&out);
+    if (manual_names)
+        hf_config_translate(text, HF_NAMES_MANUAL, &out);
+    else
+        hf_strbuf_add(&out, text);
+    return hf_answer_print(&out);
+}
+
+static int print_saved(const struct repository *from, bool manual_names)
 {
     struct hf_ship ship;
     struct hf_strbuf HF_STRBUF_CLEANUP out;
@@ -48,14 +60,16 @@ static int print_saved(const struct repository *from)
                       ship.error.text);
     else if (r < 0)
         return hf_backup_fail(VERB, "%s", ship.error.text);
-    return hf_answer_print(&out);
+    return manual_names && hf_strbuf_ok(&out) ? print(out.data, true) : hf_answer_print(&out);
 }
 
 int verb_export(int argc, char **argv)
 {
     struct hf_options options;
     struct repository from = {0};
-    const struct hf_own_option own[] = {{"from", NULL, &from.location},
+    bool manual_names = false;
+    const struct hf_own_option own[] = {{"manual-names", &manual_names, NULL},
+                                        {"from", NULL, &from.location},
                                         {"key", NULL, &from.key},
                                         {"credentials", NULL, &from.credentials},
                                         {"endpoint", NULL, &from.endpoint},
@@ -63,16 +77,14 @@ int verb_export(int argc, char **argv)
     json_t *reply = NULL;
     int code = hf_options_parse_own(argc, argv, 0, own, 0, 0, "", &options);
     if (code == HF_EXIT_OK && from.location)
-        return print_saved(&from);
+        return print_saved(&from, manual_names);
     if (code == HF_EXIT_OK && (from.key || from.credentials || from.endpoint))
         return hf_answer_usage(VERB, "--key, --credentials and --endpoint require --from");
     if (code == HF_EXIT_OK)
         code = hf_answer_get(json_pack("{s:s}", "verb", "export"), &reply);
     if (code != HF_EXIT_OK)
         return code;
-    struct hf_strbuf HF_STRBUF_CLEANUP out;
-    hf_strbuf_init(&out);
-    hf_strbuf_add(&out, hf_json_text(json_object_get(reply, "data"), "text"));
+    code = print(hf_json_text(json_object_get(reply, "data"), "text"), manual_names);
     json_decref(reply);
-    return hf_answer_print(&out);
+    return code;
 }

@@ -40,7 +40,7 @@ def _back_up(life):
     refused(life.world, "hf.unsafe", "backup")
     _admin(life, "DROP TABLE hf.unsafe; CREATE DATABASE gone; USE gone; CREATE TABLE t (n INT); DROP DATABASE gone")
     _admin(life, "SET GLOBAL wait_timeout = 2")
-    life.edit(f"s|folder: {FOLDER}|&, rate: 150Mbit/s|")
+    life.edit(f"s|repository: {FOLDER}|&, rate: 150Mbit/s|")
     life.holdfast("backup")
     life.edit("s|, rate: 150Mbit/s||")
     _admin(life, "SET GLOBAL wait_timeout = DEFAULT")

@@ -44,7 +44,7 @@ static const struct row rows[] = {
      "cluster c: policy.survive: none -> 1 (nothing restarts)\n"
      "cluster c: timings.token: 500ms -> 1s (nothing restarts)\n"},
     {"shipping: {folder: /a}\n" NODES, "shipping: {folder: /b}\n" NODES,
-     "cluster c: backup.folder: /a -> /b (applies at the next start of each affected instance)\n"},
+     "cluster c: backup.repository: /a -> /b (applies at the next start of each affected instance)\n"},
     {"timings: {patience: auto}\n" NODES, "timings: {patience: 0s}\n" NODES,
      "cluster c: timings.failover_delay: auto -> 0s (nothing restarts)\n"},
     {PG(""), NODES "instances: {a: {engine: {type: postgresql, data: /srv/b/d, version: 15, port: 7, user: u, settings: {x: y}},"

@@ -93,6 +93,62 @@ static void overridden_settings_get_a_warning(void **state)
         expect(NULL, cases[n][0], cases[n][1], cases[n][2]);
 }
 
+static void settings_that_lose_commits_get_a_warning(void **state)
+{
+    static const char *const cases[][3] = {
+        {"postgresql, settings: {fsync: off}", REPLICATED, "orders: with `fsync: off`, a crash"},
+        {"postgresql, settings: {Full_Page_Writes: 'False'}", SHARED, "full_page_writes"},
+        {"postgresql, settings: {synchronous_commit: local}", REPLICATED, "synchronous_commit"},
+        {"postgresql, settings: {synchronous_commit: local}", SHARED, ""},
+        {"postgresql, settings: {fsync: on, synchronous_commit: remote_apply}", REPLICATED, ""},
+        {"mariadb, settings: {innodb-flush-log-at-trx-commit: 2}", SHARED, "can lose"},
+        {"mariadb, settings: {innodb_flush_log_at_trx_commit: 2}", REPLICATED, "Holdfast sets"},
+        {"mysql, settings: {loose_innodb_doublewrite: DETECT_ONLY}", REPLICATED, "can lose"},
+    };
+    (void)state;
+    for (size_t n = 0; n < sizeof(cases) / sizeof(cases[0]); n++)
+        expect(NULL, cases[n][0], cases[n][1], cases[n][2]);
+}
+
+#define WITH_BACKUP "nodes: {db1: 10.0.0.1, db2: 10.0.0.2}\nbackup: "
+#define TWO_SITES                                                                                  \
+    "backup: /b\nnodes: {db1: {public: 10.0.0.1, site: a}, db2: {public: 10.0.0.2, zone: b}, "     \
+    "db3: "
+
+static void repositories_and_zones_get_a_warning(void **state)
+{
+    static const char *const cases[][2] = {
+        {WITH_BACKUP "nas1:/export/backup", "rclone remote \"nas1\", not an NFS export"},
+        {WITH_BACKUP "{repository: '10.0.0.8:/x', credentials: /c}", "not an NFS export"},
+        {WITH_BACKUP "s3:/acme", "write s3://acme."},
+        {WITH_BACKUP "S3:acme/prod", "write s3://acme/prod."},
+        {WITH_BACKUP "{repository: 's3:/acme', credentials: /c}", "write s3://acme."},
+        {WITH_BACKUP "{repository: 's3:acme', credentials: /c}", ""},
+        {WITH_BACKUP "{repository: 'sftp:/srv/backup', credentials: /c}", ""},
+        {WITH_BACKUP "offsite:backups", ""},
+        {WITH_BACKUP "s3://acme", ""},
+        {WITH_BACKUP "/mnt/a:/b", ""},
+        {TWO_SITES "10.0.0.3}", "`site` is set for some members, but not for db3\n"},
+        {TWO_SITES "{public: 10.0.0.3, site: c}}", ""},
+    };
+    (void)state;
+    for (size_t n = 0; n < sizeof(cases) / sizeof(cases[0]); n++) {
+        char text[1024];
+        struct hf_strbuf HF_STRBUF_CLEANUP out;
+        hf_strbuf_init(&out);
+        int length = snprintf(text, sizeof(text),
+                              "cluster: c\n%s\ninstances: {orders: {" REPLICATED ", backup: true, "
+                              "engine: {type: postgresql, data: /srv/data}}}",
+                              cases[n][0]);
+        assert_int_equal(hf_config_parse("f", text, (size_t)length, NULL, &spec, &errors), 0);
+        hf_config_doubts("apply", &spec, &spec, &out);
+        assert_string_equal(out.data, "");
+        hf_config_doubts("apply", NULL, &spec, &out);
+        if (cases[n][1][0] ? !strstr(out.data, cases[n][1]) : out.length > 0)
+            fail_msg("%s: \"%s\"", cases[n][0], out.data);
+    }
+}
+
 static void only_new_warnings_appear(void **state)
 {
     (void)state;
@@ -107,6 +163,8 @@ int main(void)
         cmocka_unit_test(a_series_counts_as_its_first_number),
         cmocka_unit_test(a_series_without_its_dot_gets_a_warning),
         cmocka_unit_test(overridden_settings_get_a_warning),
+        cmocka_unit_test(settings_that_lose_commits_get_a_warning),
+        cmocka_unit_test(repositories_and_zones_get_a_warning),
         cmocka_unit_test(only_new_warnings_appear),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -117,6 +117,17 @@ static void errors_quote_the_file(void **unused)
         {"", "tags: {nofailover: true}", "promote: false"},
         {"timings: {ttl: 30}", "", "timings.failover_delay"},
         {"etcd3: {host: a}", "", "store the cluster state themselves"},
+        {"", "tls: {mode: required, cert_file: /a}",
+         "`tls: required`. Put your own files beside it: `certificate:"},
+        {"", "tls: [on]", "not a list.\n  Valid values: off, on, required."},
+        {"", "replicas: {commit: {any: 1}}", "not a map.\n  Valid values: all, quorum."},
+        {"", "ssl_cert_file: /a", "`certificate: {file: PATH"},
+        {"", "availability_zone: a", "its zone in `site`"},
+        {"backup: {bucket: acme}", "", "`repository: s3://BUCKET/PREFIX`"},
+        {"shipping: {Region: eu-central-1}", "",
+         "`region = REGION` in the file that backup.credentials"},
+        {"backup: {retention_days: 30}", "", "`retention: 30d`"},
+        {"```", "", "f:4:1: this line is a Markdown code fence"},
         {"marks: {ttl: 30}", "", "Valid keys here"},
         {"backup: {keep: 14}", "", "Use 14s, 14min, 14h or 14d."},
         {"backup: {keep: 3M}", "", "Use 90d (months of 30 days) or 3min (minutes)."},
@@ -168,6 +179,22 @@ static void lists_in_settings(void **unused)
     expect_error("each entry of search_path");
 }
 
+static void markdown_fences_are_named(void **unused)
+{
+    (void)unused;
+    static const char *const cases[][2] = {
+        {"```yaml\ncluster: c\n```\n", "f:1:1: this line is a Markdown"},
+        {"Here it is:\r\n\r\n  ```\r\n  cluster: c\r\n  ```\r\n", "f:3:1: this line is a Markdown"},
+        {"~~~yaml\ncluster: c\n~~~", "f:1:1: this line is a Markdown"},
+        {"cluster: c\n```", "f:2:1: this line is a Markdown"},
+        {"# ```\ncluster: [c", "invalid YAML"},
+    };
+    for (size_t k = 0; k < COUNT(cases); k++) {
+        assert_int_equal(parse_text(cases[k][0]), HF_CONFIG_INVALID);
+        expect_error(cases[k][1]);
+    }
+}
+
 static void short_forms(void **unused)
 {
     (void)unused;
@@ -181,7 +208,7 @@ static void short_forms(void **unused)
                                 "instances: {i: {storage: replicated, engine: postgresql}}"),
                      HF_CONFIG_INVALID);
     expect_error("engine.data is missing");
-    expect_error("`engine: {type: postgresql, data: /srv/msgbox/data}`");
+    expect_error("`engine: {type: postgresql, data: /srv/orders/data}`");
 }
 
 static void host_names_are_not_looked_up(void **unused)
@@ -286,6 +313,7 @@ int main(void)
         cmocka_unit_test(lookups_find_either_name),
         cmocka_unit_test(lists_in_settings),
         cmocka_unit_test(short_forms),
+        cmocka_unit_test(markdown_fences_are_named),
         cmocka_unit_test(host_names_are_not_looked_up),
         cmocka_unit_test(the_public_host_name_is_kept_from_format_5),
         cmocka_unit_test(a_private_host_name_is_not_kept),

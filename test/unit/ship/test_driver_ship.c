@@ -279,7 +279,8 @@ static void slips_in_the_file_are_told(void **state)
                  "is managed by Holdfast");
     expect_fault("shipping: {folder: /b, archive: 'cp %P x'}", "postgresql", "unknown %");
     expect_fault("shipping: {folder: /b, fetch: 'cp x %p'}", "postgresql", "placeholder %f");
-    expect_fault("shipping: {folder: /b}\nmarks: {drill: 1h}", "postgresql", "marks.scratch");
+    expect_fault("shipping: {folder: /b}\nmarks: {drill: 1h}", "postgresql",
+                 "backup.restore_test.directory");
     expect_fault("shipping: {folder: 'S3://b/p/', endpoint: 'http://h:9'}", "mariadb", NULL);
     expect_fault("shipping: {folder: 'far:b/p', credentials: /c, rate: 1Gbps}", "mariadb", NULL);
     expect_fault("shipping: {folder: 'gs://b/p'}", "mariadb", "not a backup location");
