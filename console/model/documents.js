@@ -79,7 +79,8 @@
  * @typedef {{version: number, time_ms: number, what: string, node: string?, who: string?, source: string?,
  *     changes: string[]?}} Version
  * @typedef {{version: number, oldest: number, versions: Version[]}} Versions
- * @typedef {{text: string, version: number, present: number, hidden?: boolean, masked?: string?}} Export
+ * @typedef {{text: string, version: number, present: number, hidden?: boolean, masked?: string?,
+ *     manual?: {text: string, masked: string?}}} Export
  *
  * @typedef {{losses: number, carried: number, slowly: number}} Tally
  * @typedef {{holds: boolean, required: number, normal: boolean, text: string, node: Tally, site: Tally, pair: Tally,

@@ -18,7 +18,10 @@ import { difference, file, lineNumbers } from "../parts/difference.js";
 
 const view = { whole: false, secrets: false };
 /** @type {Question<Export>[]} */
-const [inForce, asItWas, forNow] = [0, 1, 2].map(() => new Question("export", Infinity));
+const [inForce, asItWas, forNow] = [0, 1, 2].map(() => new Question(async (link, signal, fields) => {
+    const one = /** @type {Export} */ (await link.ask("export", fields, signal));
+    return { ...one, ...one.manual };
+}, Infinity));
 
 addEventListener("hashchange", () => view.secrets = false);
 

@@ -7,6 +7,7 @@
 #include "base/strbuf.h"
 #include "config/commit_rule.h"
 #include "config/config.h"
+#include "config/translate.h"
 #include "core/node_set.h"
 #include "daemon/checks/subnets.h"
 #include "daemon/words/json.h"
@@ -96,6 +97,17 @@ static json_t *not_kept(const struct hf_state *state, uint32_t version)
         (unsigned long long)hf_versions_oldest(state), (unsigned long long)state->config_version);
 }
 
+/* JSON null for an empty text, and NULL without memory. */
+static json_t *with_manual_names(const struct hf_strbuf *text)
+{
+    if (!text->length)
+        return json_null();
+    struct hf_strbuf HF_STRBUF_CLEANUP out;
+    hf_strbuf_init(&out);
+    hf_config_translate(text->data, HF_NAMES_MANUAL, &out);
+    return hf_strbuf_ok(&out) ? hf_control_text(out.data) : NULL;
+}
+
 static json_t *write_text(const struct hf_state *state, struct hf_spec *spec, uint32_t version,
                           bool hide)
 {
@@ -109,11 +121,12 @@ static json_t *write_text(const struct hf_state *state, struct hf_spec *spec, ui
     if (!hide && hf_config_hide_secrets(spec) &&
         (hf_config_write_for(state->format, spec, &masked) < 0 || !hf_strbuf_ok(&masked)))
         return NULL;
-    return hf_control_ok(json_pack("{s:o, s:o, s:b, s:I, s:I}", "text", hf_control_text(text.data),
-                                   "masked", hf_control_text(masked.length ? masked.data : NULL),
-                                   "hidden", hidden, "version",
-                                   (json_int_t)(version ? version : state->config_version),
-                                   "present", (json_int_t)state->config_version));
+    return hf_control_ok(
+        json_pack("{s:o, s:o, s:{s:o, s:o}, s:b, s:I, s:I}", "text", hf_control_text(text.data),
+                  "masked", hf_control_text(masked.length ? masked.data : NULL), "manual", "text",
+                  with_manual_names(&text), "masked", with_manual_names(&masked), "hidden", hidden,
+                  "version", (json_int_t)(version ? version : state->config_version), "present",
+                  (json_int_t)state->config_version));
 }
 
 static json_t *write_version(const struct hf_state *state, const struct hf_control_request *request,
