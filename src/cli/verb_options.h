@@ -33,7 +33,7 @@
             "wait at most S seconds (default 120), then exit with 6; the operation continues"      \
     }
 
-/* The help for an override lists every check that it skips, as docs/reference/command-line.md does.
+/* The help for an override lists every check that it skips, as docs/how-to/automate.md does.
  */
 #define FORCE(conditions)                                                                          \
     {                                                                                              \

@@ -7,7 +7,7 @@
 #include "base/match.h"
 
 #define NAMES(...) ((const char *const[]){__VA_ARGS__, NULL})
-#define GUIDE "docs/how-to/migrate-from-patroni.md"
+#define GUIDE "docs/how-to/migrate.md"
 
 struct hint {
     const char *const *names;

@@ -3,7 +3,7 @@
  *
  * A stamp is a counter stored with the data. The owner increases it, and the cluster records the
  * new value only after every disk has synced it. Current data therefore never has a lower stamp
- * than the recorded one. docs/concepts/stale-data.md describes the behaviour.
+ * than the recorded one. docs/how-to/storage-layouts.md describes the behaviour.
  */
 #ifndef HF_CORE_STAMP_H
 #define HF_CORE_STAMP_H

@@ -333,7 +333,7 @@ void hf_import_tell_constraints(struct hf_importing *importing)
         else if (hf_json_bool(constraint, "with_standby"))
             hf_import_lost(importing, id, line_of(constraint),
                            "Connect read-only clients through a load balancer; see "
-                           "docs/how-to/load-balancer.md.",
+                           "docs/how-to/connect.md.",
                            "this constraint colocates a resource with a standby");
         else if (strcmp(kind, "colocation") == 0 && labs(score) != HF_SCORE_INFINITY)
             hf_import_left(importing, id, line_of(constraint),

@@ -3,7 +3,7 @@
  *
  * For each loss (one node, a site, two nodes) the placement is worked out anew by the optimiser of
  * core/place/place.h, so the answer is an exact packing and not a count of slots.
- * docs/concepts/capacity.md has the rules. Pure: nothing here reads a file, a clock or a socket,
+ * docs/how-to/capacity.md has the rules. Pure: nothing here reads a file, a clock or a socket,
  * and the same input gives the same plan. It allocates; every function that can run out of memory
  * says so.
  *

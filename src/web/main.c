@@ -1,4 +1,5 @@
-/* holdfast-web - metrics, health addresses, API and console of a node. See docs/reference/api.md.
+/* holdfast-web - metrics, health addresses, API and console of a node. See
+ * docs/reference/control-protocol.md.
  */
 #include <fcntl.h>
 #include <getopt.h>

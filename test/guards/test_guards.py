@@ -354,7 +354,7 @@ class Build(unittest.TestCase):
         for name, stated in EXPOSURE.items():
             said = run("systemd-analyze", "security", "--offline=true", Path(UNIT).with_stem(name)).stdout
             exposure = float(re.search(r"Overall exposure level for \S+ ([\d.]+)", said)[1])
-            self.assertEqual(exposure, stated, "if it is less now, say so here and in docs/concepts/security.md")
+            self.assertEqual(exposure, stated, "if it is less now, say so here and in docs/how-to/tls.md")
 
 
 def come_inside():

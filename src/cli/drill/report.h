@@ -1,7 +1,8 @@
 /*
  * report.h - what a drill found, told to people.
  *
- * A report is the JSON document that docs/how-to/drill.md describes. What is missing in it shows as
+ * A report is the JSON document that docs/how-to/monitor.md describes. What is missing in it shows
+ * as
  * "-".
  */
 #ifndef HF_CLI_DRILL_REPORT_H

@@ -119,7 +119,7 @@ static void warn_rooms(const struct hf_status_input *input, json_t *list, uint16
         hf_warning_hint(warning,
                         "A full disk causes an outage. Drop or truncate "
                         "unneeded data with SQL; never delete database files. Or enlarge the disk, "
-                        "which needs no downtime (docs/how-to/grow-storage.md).");
+                        "which needs no downtime (docs/how-to/storage-layouts.md).");
         (void)json_object_set_new(warning, "instance", hf_json_instance(&input->state->spec, i));
     }
 }

@@ -14,8 +14,7 @@
 #define HF_REMEDY_UNRECORDED                                                                       \
     "too few nodes can write the cluster state. Start more nodes, or check the disk of "           \
     "/var/lib/holdfast on each node."
-#define HF_REMEDY_APPLY                                                                            \
-    "Fix the error on the replica (see Apply errors in docs/concepts/replication.md)."
+#define HF_REMEDY_APPLY "Fix the error on the replica (see Apply errors in docs/how-to/mysql.md)."
 
 /* evidence.c */
 struct hf_assessment hf_status_assess(const struct hf_status_input *input, uint16_t instance);

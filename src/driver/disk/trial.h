@@ -13,7 +13,7 @@
  *   each     takes its key back, and sees that the disk is as it was   LEFT
  *
  * The disk of an instance that ran once stays reserved for its last owner, so that nobody older
- * writes to it (docs/concepts/fencing.md). Then the last owner is the first, and the reservation is
+ * writes to it (docs/how-to/fencing.md). Then the last owner is the first, and the reservation is
  * passed from hand to hand and back, and never given up: if the last owner dies in the middle,
  * another node keeps it, with a key of the same generation.
  *

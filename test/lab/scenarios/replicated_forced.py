@@ -1,4 +1,4 @@
-"""Two of three nodes of a replicated instance are lost: the procedure of docs/how-to/force-quorum.md."""
+"""Two of three nodes of a replicated instance are lost: the procedure of docs/how-to/retained-data.md."""
 
 import json
 

@@ -85,7 +85,7 @@ def test_replicated_pooler_needs_an_address(world):
 
 
 def test_replicated_rolling_restart(world):
-    """Follows "Instances with replicas" in docs/how-to/database-settings.md."""
+    """Follows "Instances with replicas" in docs/how-to/configure.md."""
     orders = Replicated(world).begin()
 
     def setting(node, column):

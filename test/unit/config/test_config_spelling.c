@@ -283,7 +283,7 @@ static void a_patroni_file_gets_one_error(void **unused)
     assert_int_equal(parse_text("scope: orders\nname: db1\nrestapi: {listen: '0.0.0.0:8008'}\n"
                                 "bootstrap: {dcs: {ttl: 30}}\npostgresql: {data_dir: /srv}\n"),
                      HF_CONFIG_INVALID);
-    expect_error("docs/how-to/migrate-from-patroni.md");
+    expect_error("docs/how-to/migrate.md");
 }
 
 static void minimal_wal_is_refused_unless_in_force(void **unused)

@@ -1,4 +1,4 @@
-/* alerts.h - sends alerts (docs/how-to/alerts.md). */
+/* alerts.h - sends alerts (docs/how-to/monitor.md). */
 #ifndef HF_DAEMON_MODULES_ALERTS_ALERTS_H
 #define HF_DAEMON_MODULES_ALERTS_ALERTS_H
 

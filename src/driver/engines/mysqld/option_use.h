@@ -1,7 +1,7 @@
 /*
  * option_use.h - the exceptions to the rule that every option is carried and compared.
  *
- * docs/how-to/mariadb.md has the same lists for users.
+ * docs/how-to/mysql.md has the same lists for users.
  */
 #ifndef HF_DRIVER_MYSQLD_OPTION_USE_H
 #define HF_DRIVER_MYSQLD_OPTION_USE_H
