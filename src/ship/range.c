@@ -202,13 +202,42 @@ static int open_archive(struct hf_ship *cluster, const char *name, uint64_t targ
     return r;
 }
 
-/* Reads the whole archive only if the last base backup before the target does not serve. */
+/* Whether a log file lies beyond the log of every usable base backup. */
+static bool is_unreachable(const struct archive *archive, const char *name)
+{
+    json_int_t line = 0;
+    json_int_t base_line = 0;
+    uint64_t place = archive->shipper->sequence(name, &line);
+    for (size_t b = 0; b < json_array_size(archive->bases); b++) {
+        const json_t *base = json_array_get(archive->bases, b);
+        if (hf_json_bool(base, "usable") &&
+            place <= archive->shipper->sequence(hf_json_text(base, "file"), &base_line) &&
+            line == base_line)
+            return false;
+    }
+    return place != 0;
+}
+
+static bool has_newer_log(const struct archive *archive, uint64_t to_ms)
+{
+    for (size_t n = json_array_size(archive->names); n-- > 0;) {
+        const char *name = json_string_value(json_array_get(archive->names, n));
+        uint64_t time_ms = hf_histories_closed_ms(&archive->ship, name);
+        if (time_ms ? time_ms > to_ms : is_unreachable(archive, name))
+            return true;
+    }
+    return false;
+}
+
+/* Reads the whole archive only if the last base backup before the target does not serve, or if only
+ * the earlier base backups can show that a file without a time is old. */
 static int open_for_target(struct hf_ship *cluster, const char *name, uint64_t target_ms,
                            struct archive *archive)
 {
     int r = open_archive(cluster, name, target_ms, archive);
     if (r < 0 || !archive->start ||
         (hf_json_bool(archive->start, "usable") &&
+         (target_ms != HF_SHIP_LATEST || !has_newer_log(archive, HF_SHIP_LATEST)) &&
          !hf_json_bool(json_object_get(archive->start, "history"), "ambiguous")))
         return r;
     close_archive(archive);
@@ -419,33 +448,6 @@ static struct hf_ship_path utc_text(uint64_t time_ms)
     if (gmtime_r(&(time_t){(time_t)(time_ms / 1000)}, &utc))
         (void)strftime(text, sizeof(text), "%F %T", &utc);
     return hf_ship_path("%s.%03u UTC", text, (unsigned)(time_ms % 1000));
-}
-
-/* Whether a log file lies beyond the log of every usable base backup. */
-static bool is_unreachable(const struct archive *archive, const char *name)
-{
-    json_int_t line = 0;
-    json_int_t base_line = 0;
-    uint64_t place = archive->shipper->sequence(name, &line);
-    for (size_t b = 0; b < json_array_size(archive->bases); b++) {
-        const json_t *base = json_array_get(archive->bases, b);
-        if (hf_json_bool(base, "usable") &&
-            place <= archive->shipper->sequence(hf_json_text(base, "file"), &base_line) &&
-            line == base_line)
-            return false;
-    }
-    return place != 0;
-}
-
-static bool has_newer_log(const struct archive *archive, uint64_t to_ms)
-{
-    for (size_t n = json_array_size(archive->names); n-- > 0;) {
-        const char *name = json_string_value(json_array_get(archive->names, n));
-        uint64_t time_ms = hf_histories_closed_ms(&archive->ship, name);
-        if (time_ms ? time_ms > to_ms : is_unreachable(archive, name))
-            return true;
-    }
-    return false;
 }
 
 /* Returns the index of the last usable base backup before the target. */
