@@ -74,8 +74,6 @@ ALIKE = {
     "holdfast report /root/report.tar.gz": (LAB + "diagnostics.py", "report /root/report.tar.gz"),
     "holdfast demote orders": (LAB + "sites.py", '"demote", "orders"'),
     "holdfast demote orders --switchover": (LAB + "regions.py", '"demote", "orders", "--switchover"'),
-    "holdfast offline orders@db3": (LAB + "replicated.py", '"offline", "orders@db1"'),
-    "holdfast offline orders@db4": (LAB + "replicated.py", '"offline", "orders@db1"'),
     "cp -a /etc/postgresql/15/main /var/lib/postgresql/15/main/holdfast.config": (LAB + "regions.py", "cp -a {config}"),
     "pg_ctlcluster 15 main stop": (LAB + "regions.py", "{version} old stop"),
     "holdfast promote orders": (LAB + "sites.py", '"promote", "orders"'),
