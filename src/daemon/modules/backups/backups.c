@@ -281,7 +281,8 @@ static void run_archiver(struct hf_host *host, uint16_t i, struct archiver *arch
         publish(&archiver->tidy);
 }
 
-static void update_archiver(struct hf_host *host, uint16_t i)
+/* Ends the jobs of a server that no longer runs here. Returns this node's view of the primary. */
+static struct hf_local_view end_old_archiver(struct hf_host *host, uint16_t i)
 {
     struct backups *backups = HF_STATE(host, backups);
     const struct hf_state *state = hf_core_state(host->core);
@@ -296,6 +297,28 @@ static void update_archiver(struct hf_host *host, uint16_t i)
                       view.generation != (*archiver)->generation ||
                       state->instances[serving].attempt != (*archiver)->attempt))
         free_archiver(archiver);
+    return view;
+}
+
+/* The next tick would be too late: after `offline`, an administrator can mount the disk at once. */
+static void on_history(struct hf_host *host, const struct hf_history_record *record)
+{
+    const struct backups *backups = HF_STATE(host, backups);
+    if (record->instance >= HF_INSTANCES_MAX)
+        return;
+    uint16_t root = hf_copy_root(hf_core_state(host->core), record->instance);
+    if (backups->archiver[root])
+        (void)end_old_archiver(host, root);
+}
+
+static void update_archiver(struct hf_host *host, uint16_t i)
+{
+    struct backups *backups = HF_STATE(host, backups);
+    const struct hf_state *state = hf_core_state(host->core);
+    const struct hf_instance_spec *spec = &state->spec.instances[i];
+    struct archiver **archiver = &backups->archiver[i];
+    struct hf_local_view view = end_old_archiver(host, i);
+    uint16_t serving = hf_order_serving(state, i);
     if (!*archiver && view.phase == HF_ONLINE &&
         (*archiver = calloc(1, sizeof(**archiver))) != NULL) {
         memcpy((*archiver)->name, spec->name, HF_NAME_MAX);
@@ -508,6 +531,7 @@ const struct hf_module hf_backups_module = {
     .size = sizeof(struct backups),
     .close = close_module,
     .tick = tick,
+    .history = on_history,
     .prepare = set_archive_command,
     .tag = "HFSM",
     .message = receive,
