@@ -190,6 +190,7 @@ static const struct directed {
     {HF_PLANT_REPLICA_RESETS_NODE, sim_replicated_stories},
     {HF_PLANT_OBSERVER_RESTARTS, sim_replicated_stories},
     {HF_PLANT_UNTESTED_BLAMES, sim_replicated_stories},
+    {HF_PLANT_NON_VOTER_EXCUSED, sim_replicated_stories},
     {HF_PLANT_SUCCESSOR_DROPPED, sim_replicated_stories},
     {HF_PLANT_UNTESTED_OBSERVER_DEPOSES, sim_replicated_stories},
     {HF_PLANT_SUSPENSION_AWAITS_COROSYNC, sim_single_ack},

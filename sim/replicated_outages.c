@@ -249,6 +249,23 @@ static void one_voter_is_locked_out(struct sim_world *world, unsigned variant)
 #define FIVE .nodes = 5, .members = 3, .preferred = 1, .holder = 1, .asynchronous = 3
 #define DUO .nodes = 3, .members = 2, .preferred = 1, .holder = 1
 
+/* The primary's port is blocked just as commits begin to wait for the replica again. */
+static void non_voter_falls_silent(struct sim_world *world, unsigned variant)
+{
+    struct sim_member *members = world->family->member;
+    members[2].cut = true;
+    pass(world, 10000 + 130 * variant);
+    members[2].cut = false;
+    for (unsigned ms = 0; ms < 20000 && member(world, 2)->copy.stand != HF_STAND_NAMED; ms++)
+        pass(world, 1);
+    members[1].blocked = true;
+    expect(world, member(world, 2)->copy.stand == HF_STAND_NAMED, "the replica joins the rule");
+    pass(world, 3000);
+    if (member(world, 2)->copy.stand == HF_STAND_NAMED)
+        sim_violation(world, "I15: commits wait for a silent replica that could not take over");
+    members[1].blocked = false;
+}
+
 const struct sim_story sim_outage_stories[] = {
     {"a switch reboots", switch_reboots, {TRIO, .quorum = true}},
     {"a switch reboots: all", switch_reboots, {TRIO}},
@@ -270,5 +287,6 @@ const struct sim_story sim_outage_stories[] = {
     {"an unobserved disk hangs", unobserved_disk_hangs, {TRIO, .quorum = true}},
     {"one voter is locked out", one_voter_is_locked_out, {TRIO, .quorum = true}},
     {"the network fails during a build", network_fails_during_a_build, {TRIO, .quorum = true}},
+    {"a replica without a vote falls silent", non_voter_falls_silent, {DUO}},
     {0},
 };

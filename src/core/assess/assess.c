@@ -252,9 +252,9 @@ static bool may_commit_unseen(const struct hf_assessment *a)
     return down >> a->lead & 1 && rule.needed && hf_rule_is_met(rule, (uint8_t)down);
 }
 
-/* A replica that is neither in contact nor synchronized may be the one at fault. One that fails its
- * own test gives no verdict, but still sees a blocked port. So does any other node, which counts if
- * no client reaches the primary either. */
+/* A replica that is neither in contact nor synchronized may be the one at fault, unless the
+ * primary fails its own test. A replica that fails that test gives no verdict, but still sees a
+ * blocked port. So does any other node, which counts if no client reaches the primary either. */
 static void assess_stall(struct hf_assessment *a)
 {
     uint16_t witness = HF_INSTANCE_NONE;
@@ -270,7 +270,8 @@ static void assess_stall(struct hf_assessment *a)
             continue;
         if (votes && answers && !stalls)
             return;
-        witness = stalls && (votes || answers) ? a->members[k] : witness;
+        bool credible = votes || answers || a->evidence.excused >> k & 1;
+        witness = stalls && credible ? a->members[k] : witness;
         running |= (unsigned)votes << k;
         stalled |= (unsigned)(votes && stalls) << k;
         unanswered |= votes && own->unanswered;

@@ -54,6 +54,7 @@ void hf_evidence_collect(const struct hf_core *core, uint16_t i, struct hf_evide
     uint16_t next_leader = g.root->standby ? hf_standby_successor(&g) : (uint16_t)HF_INSTANCE_NONE;
     const struct hf_blame blame = hf_blame(&g);
     evidence->futile = blame.futile;
+    evidence->excused = HF_PLANTED(NON_VOTER_STALL_IGNORED) ? 0 : blame.excused;
     evidence->voted_ago_ms = UINT64_MAX;
     for (unsigned k = 0; k < g.count; k++) {
         uint16_t member = g.members[k];

@@ -36,7 +36,8 @@ struct hf_evidence {
     uint64_t voted_ago_ms; /* since the latest vote of an election; UINT64_MAX = none */
     uint64_t wall_ms;      /* now, by the clock of the decisions */
     uint8_t outranked;     /* set of a standby's members that would not lead next */
-    bool paused;           /* the leader's node is silent, and its failover delay has not expired */
+    uint8_t excused; /* set of silent replicas, while the primary does not pass its own test */
+    bool paused;     /* the leader's node is silent, and its failover delay has not expired */
     bool outdated;   /* the caller sets this: its node was paused, and may have missed decisions */
     bool futile;     /* a failover would not end the stall that the voters report */
     bool tiebreak;   /* this node may be about to earn the right to record decisions alone */
