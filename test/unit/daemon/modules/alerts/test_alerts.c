@@ -383,6 +383,21 @@ static void what_is_taken_offline_is_still_not_served(void **unused)
     assert_true(says(1, "severity", "warning") && says(1, "todo", "holdfast online main"));
 }
 
+static void retained_data_is_not_called_offline(void **unused)
+{
+    (void)unused;
+    take_over(MAIN, HF_REASON_ENGINE_EXITED);
+    state->instances[MAIN].phase = HF_STRANDED;
+    pass(30);
+    state->instances[MAIN].phase = HF_OFFLINE;
+    state->instances[MAIN].wanted = false;
+    state->instances[MAIN].copy.role = HF_COPY_KEPT;
+    pass(30);
+    assert_int_equal(book->letter_count, 3); /* a warning, and the end of the outage */
+    assert_string_equal(str(letter(2), "title"), "main is stopped with its data retained");
+    assert_false(says(2, "done", "taken offline") || says(2, "todo", "holdfast online"));
+}
+
 static void a_full_stop_is_called_so_and_a_full_disk_stands_apart(void **unused)
 {
     (void)unused;
@@ -567,6 +582,7 @@ int main(void)
         TEST(planned_work_wakes_nobody),
         TEST(a_node_left_drained_is_told_and_hides_no_failure),
         TEST(what_is_taken_offline_is_still_not_served),
+        TEST(retained_data_is_not_called_offline),
         TEST(a_full_stop_is_called_so_and_a_full_disk_stands_apart),
         TEST(what_is_told_together_is_in_the_title_and_the_end),
         TEST(any_text_is_one_line_of_whole_characters),
