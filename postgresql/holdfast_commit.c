@@ -4,11 +4,14 @@
  *
  * A cancelled wait continues. A terminated wait ends the process without another word to its
  * client. A subscription's worker confirms to its publisher only what the replicas have.
+ * The role with which Holdfast promotes a replica stays a superuser.
  */
 #include "postgres.h"
 
 #include "access/xact.h"
 #include "access/xlog.h"
+#include "commands/defrem.h"
+#include "common/username.h"
 #include "fmgr.h"
 #include "miscadmin.h"
 #include "pgstat.h"
@@ -20,6 +23,7 @@
 #include "storage/proc.h"
 #include "tcop/tcopprot.h"
 #include "tcop/utility.h"
+#include "utils/acl.h"
 #include "utils/guc.h"
 
 PG_MODULE_MAGIC;
@@ -167,12 +171,44 @@ static void on_transaction(XactEvent event, void *unused)
     }
 }
 
+/* Holdfast logs in under the name of the server's system user. The change would reach every
+ * replica, and Holdfast could neither undo it nor promote one. */
+static void protect_role(const char *role)
+{
+    char *unused;
+    const char *own = get_user_name(&unused);
+    if (own && role && strcmp(role, own) == 0)
+        ereport(ERROR, (errcode(ERRCODE_OBJECT_IN_USE),
+                        errmsg("role \"%s\" must remain a superuser with that name", role),
+                        errdetail("Holdfast needs this role for a failover."),
+                        errhint("To restrict the role, use pg_hba.conf.")));
+}
+
+static void check_roles(Node *statement)
+{
+    ListCell *cell;
+    if (IsA(statement, AlterRoleStmt)) {
+        foreach(cell, ((AlterRoleStmt *)statement)->options)
+        {
+            DefElem *option = lfirst(cell);
+            if (strcmp(option->defname, "superuser") == 0 && !defGetBoolean(option))
+                protect_role(get_rolespec_name(((AlterRoleStmt *)statement)->role));
+        }
+    } else if (IsA(statement, DropRoleStmt)) {
+        foreach(cell, ((DropRoleStmt *)statement)->roles)
+            protect_role(((RoleSpec *)lfirst(cell))->rolename);
+    } else if (IsA(statement, RenameStmt) && ((RenameStmt *)statement)->renameType == OBJECT_ROLE) {
+        protect_role(((RenameStmt *)statement)->subname);
+    }
+}
+
 /* These two statements wait before any transaction event. Their own transaction calls end_wait. */
 static void on_utility(PlannedStmt *plan, const char *text, bool read_only,
                        ProcessUtilityContext context, ParamListInfo parameters,
                        QueryEnvironment *environment, DestReceiver *receiver,
                        QueryCompletion *completion)
 {
+    check_roles(plan->utilityStmt);
     if (IsA(plan->utilityStmt, TransactionStmt)) {
         TransactionStmtKind kind = ((TransactionStmt *)plan->utilityStmt)->kind;
         if (kind == TRANS_STMT_COMMIT_PREPARED || kind == TRANS_STMT_ROLLBACK_PREPARED)

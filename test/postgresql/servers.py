@@ -36,7 +36,7 @@ def has_exited(pid):
 
 class Server:
     def __init__(self, bindir, data, **settings):
-        self.bindir, self.data, self.process = bindir, data, None
+        self.bindir, self.data, self.process, self.user = bindir, data, None, "postgres"
         self.settings = {**SETTINGS, "unix_socket_directories": data, **settings}
 
     def run(self, program, *arguments):
@@ -73,7 +73,7 @@ class Server:
 
     def sql(self, statement):
         """The first value. The commit does not wait for a replica."""
-        with closing(psycopg2.connect(host=str(self.data), user="postgres",
+        with closing(psycopg2.connect(host=str(self.data), user=self.user, dbname="postgres",
                                       options="-c synchronous_commit=local")) as connection:
             connection.autocommit = True
             cursor = connection.cursor()

@@ -1,6 +1,7 @@
 #!/usr/bin/python3
 """test_module.py BINDIR [TEST...]: the module holdfast_commit, with the PostgreSQL servers in BINDIR."""
 
+import getpass
 import shutil
 import signal
 import subprocess
@@ -8,6 +9,8 @@ import sys
 import tempfile
 import unittest
 from pathlib import Path
+
+import psycopg2
 
 sys.dont_write_bytecode = True
 
@@ -218,6 +221,28 @@ class Subscriber(Case):
         self.replica.start()
         self.wait_confirmed()
         wait_until(lambda: self.replica.sql("SELECT count(*) FROM t WHERE n > 0") == self.ROWS, "all rows arrive")
+
+
+class Roles(Case):
+    def test_the_servers_own_role_stays_a_superuser(self):
+        """Holdfast logs in under the name of the server's system user. Here, another role is the bootstrap user."""
+        own = AS_OWNER.get("user") or getpass.getuser()
+        server = Server(BINDIR, DIRECTORY / "roles", shared_preload_libraries=MODULE)
+        server.run("initdb", "--no-sync", "--no-locale", "--auth=trust", "--username=founder", server.data)
+        self.addCleanup(server.remove)
+        server.user = "founder"
+        server.start()
+        server.sql(f'CREATE ROLE "{own}" SUPERUSER LOGIN; CREATE ROLE other SUPERUSER')
+        for statement in (f'ALTER ROLE "{own}" NOSUPERUSER', f'ALTER USER "{own}" LOGIN NOSUPERUSER',
+                          f'SET ROLE "{own}"; ALTER ROLE CURRENT_USER NOSUPERUSER',
+                          f'DO $$ BEGIN ALTER ROLE "{own}" NOSUPERUSER; END $$',
+                          f'ALTER ROLE "{own}" RENAME TO renamed', f'DROP ROLE other, "{own}"'):
+            with self.subTest(statement), self.assertRaisesRegex(psycopg2.Error, "must remain a superuser"):
+                server.sql(statement)
+        server.sql(f'ALTER ROLE "{own}" SUPERUSER NOCREATEDB PASSWORD NULL')
+        server.sql("ALTER ROLE other NOSUPERUSER; ALTER ROLE other RENAME TO third; DROP ROLE third")
+        server.sql(f'CREATE SCHEMA "{own}"; ALTER SCHEMA "{own}" RENAME TO renamed')
+        self.assertTrue(server.sql(f"SELECT rolsuper FROM pg_roles WHERE rolname = '{own}'"))
 
 
 if __name__ == "__main__":

@@ -14,6 +14,9 @@ def test_failover_after_hardening(world):
     """Local logins need a password, the replication login has expired, and root has left an unreadable file."""
     orders = Replicated(world).begin()
     primary = orders.primary()
+    psql = f"runuser -u postgres -- psql -w -h /run/holdfast/orders@{primary} -c"
+    refused = world.in_node(primary, f"{psql} 'ALTER ROLE postgres NOSUPERUSER'", check=False)
+    expect("must remain a superuser" in refused.err, f"the role that a promotion needs is protected: {refused}")
     with orders.rows() as client:
         world.lab[primary].run(f"sed -i '1i local all all scram-sha-256' {DATA}/pg_hba.conf")
         orders.sql("ALTER ROLE postgres PASSWORD 'secret'; SELECT pg_reload_conf()")
