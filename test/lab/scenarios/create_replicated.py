@@ -1,5 +1,7 @@
 """`holdfast create` and `holdfast adopt` with replicated storage."""
 
+import json
+
 from support import database
 from support.adoption import Original, add_mariadb_user
 from support.cluster import YAML
@@ -74,6 +76,8 @@ def test_create_replicated_after_a_timeout(world):
     done = logins.attempt("db1", *OPTIONS, "--timeout", "1", "--override")
     orders.run("resume", "db3")
     expect(done.rc == 6 and "not online yet" in done.err and "Password" not in done.out, f"it times out: {done}")
+    states = [one["state"] for one in json.loads(orders.run("operation", "list", "--json"))["operations"]]
+    expect(states == ["done"], f"a slow start does not fail the operation: {states}")
     logins.expect_owner(logins.create("db1", *OPTIONS)["password"])
 
 

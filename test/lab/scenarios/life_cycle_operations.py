@@ -306,6 +306,22 @@ def test_operations_restore_on_the_last_member(world):
     world.in_node("db1", f"test -f {DATA}.before-rebuild-*/data/PG_VERSION")
 
 
+def test_operations_restore_lifts_required(world):
+    """The required replica's node is down, so commits would wait for it after the restore."""
+    life = _begin(world, owners="db1, db2")
+    checksum, target = life.sql(CHECKSUM), next_second()
+    life.sql("DELETE FROM bulk")
+    life.holdfast("backup")
+    world.lab.power_off("db2")
+    world.cluster.wait_members(2)
+    life.holdfast("restore", "orders", "--in-place", "--yes", "--lift-required", "--to", target)
+    life.commit(1)
+    world.lab.power_on("db2")
+    life.shipped.mount("db2")
+    _expect_everywhere(life, checksum)
+    expect(life.sql("SHOW synchronous_standby_names"), "commits wait for the rebuilt replica again")
+
+
 def _rows_in(world, node, data):
     """Starts a server on data that was set aside."""
     script = f"""cd {data}; rm -f standby.signal postgresql.auto.conf

@@ -1,4 +1,4 @@
-"""MySQL and MariaDB with three members, whose replicas cannot apply a statement."""
+"""MySQL and MariaDB with replicas that cannot apply a statement."""
 
 import shlex
 
@@ -208,6 +208,20 @@ def test_mariadb_broken_replicas_are_rebuilt(world):
 
 def test_mysql_broken_replicas_are_rebuilt(world):
     _broken_replicas(Mysqld(world, MYSQL).begin())
+
+
+def test_mysql_only_replica_reconnects_after_an_apply_error(world):
+    """Commits need this replica, so it is not rebuilt while it can acknowledge them."""
+    orders = Mysqld(world, MYSQL, "    owners: {possible: [db1, db2]}\n    replicas: {required: 1}\n").begin()
+    primary, (replica,) = orders.wait_healthy(), orders.replicas()
+    _break(orders, primary, [replica], "first")
+    _warning(orders, primary, "Duplicate key name", "needed")
+    orders.run("restart", f"orders@{replica}", "--force")
+    expect(orders.insert(primary, "restarted"), "the restarted replica acknowledges again")
+    _unlogged(orders, replica, "DROP INDEX first ON hf.t")
+    expect(orders.wait_healthy() == primary, "the repaired replica is synchronized")
+    orders.wait_equal()
+    expect(_rebuilds(orders, primary) == 0, "no rebuild has blocked the commits")
 
 
 def test_mariadb_lasting_apply_errors(world):

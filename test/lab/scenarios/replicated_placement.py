@@ -2,11 +2,13 @@
 
 from support import REPOSITORY
 from support.answers import expect_refusal
+from support.mysqld import Mysqld
 from support.replicated import DEADLINE_S, HOME, Replicated
 from support.world import expect, wait_until
 
 CLUSTER = "replicated"
 NODES = ("db1", "db2", "db3")
+READER = "10.77.0.140"
 RULES = """    owners: {preferred: [db1, db2, db3]}
     companions: [{unit: jobs.service, failover: true}]
   near:
@@ -64,6 +66,27 @@ def test_placement_follows_the_primary(world):
             _wait_only_on(world, unit, "db3")
         expect(orders.wait_healthy() == "db3", "the failing companion causes a switchover")
         expect(world.cluster.why("orders")["because"]["code"] == "companion-fails", "why names the companion")
+
+
+def test_companion_and_readers_follow_mariadb(world):
+    def wait_placed(primary, nodes):
+        def readers():
+            return [node for node in nodes if f" {READER}/" in world.in_node(node, "ip -o address").out]
+        _wait_only_on(world, "jobs", primary, nodes)
+        wait_until(lambda: len(found := readers()) == 1 and found != [primary], DEADLINE_S,
+                   "one replica has the reader address")
+
+    _install(world, "jobs")
+    more = f"    companions: [{{unit: jobs.service}}]\n    replicas: {{reader_address: {READER}}}\n"
+    orders = Mysqld(world, "mariadb", more).begin()
+    wait_placed(orders.wait_healthy(), NODES)
+    orders.run("move", "orders")
+    lost = orders.wait_healthy()
+    wait_placed(lost, NODES)
+    world.lab.power_off(lost)
+    wait_placed(orders.wait_healthy(1, but=lost), [node for node in NODES if node != lost])
+    world.lab.power_on(lost)
+    wait_placed(orders.wait_healthy(), NODES)
 
 
 def test_apply_announces_a_switchover(world):
