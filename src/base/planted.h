@@ -102,6 +102,7 @@
     X(MEMBERS_IGNORE_IN_TURN, 0, "a node stays excluded after the repair of its links")            \
     X(OLD_LINKS_TRUSTED, 0, "a node acts on links that it read before the ring was disturbed")     \
     X(STRANDED_PRIMARY_STAYS_OUT, 0, "a partial partition keeps the only possible primary down")   \
+    X(STRANDED_PRIMARY_STOPS_ANY, 0, "a stranded primary stops a more important instance")         \
     X(SLOW_START_IS_STALL, 0, "a primary is deposed as soon as a slow restart has finished")       \
     X(FUTILE_FAILOVER, 0, "members that cannot reach each other depose one primary after another") \
     X(STOP_UNPREPARED, 0, "a planned stop begins before its checkpoint is written")                \
@@ -115,6 +116,7 @@
     X(ONE_OBSERVER_DEPOSES, 0, "one replica with a broken link deposes the primary")               \
     X(NO_BACKOFF, 0, "repeated failures do not delay a failover or a readmission")                 \
     X(EXIT_BEGINS_OUTAGE, 0, "an outage omits the silence before the exit of a server")            \
+    X(NON_VOTER_STALL_IGNORED, 0, "a stalled primary without a voter counts as available")         \
     X(NON_VOTER_EXCUSED, 0, "commits wait for a silent replica that could not take over")          \
     X(LOCKED_OUT_VOTER_OBJECTS, 0, "a voter that cannot log in keeps a stalled primary")           \
     X(FULL_PRIMARY_KEPT, 0, "a primary with a full disk stays if its predecessor's was full too")  \
