@@ -24,7 +24,6 @@ static struct node {
     uint64_t up, changed_us[SIM_NODES];   /* its links; and since when each has been wrong */
     uint64_t read_us, review_us, join_us; /* when each is due */
     uint64_t formed_us;                   /* its ring formed again */
-    bool was_muted;                       /* it has left the ring on its own */
 } nodes[SIM_NODES];
 
 static uint64_t disturbed_us; /* a ring with quorum last formed again */
@@ -41,7 +40,6 @@ static bool review(struct sim_world *world, uint8_t n, struct hf_partial_report 
     uint8_t self = hf_core_condition(core) == HF_CORE_MEMBER ? n : (uint8_t)HF_NODE_NONE;
     bool sends = hf_partial_review(partial, &core->state, self, clock_ms(world), report);
     uint64_t discards = partial->muted_ms ? ~sim_bit(n) : partial->ignored;
-    nodes[n].was_muted |= partial->muted_ms && hf_core_condition(core) == HF_CORE_MEMBER;
     if (discards == world->node[n].discards)
         return sends;
     sim_trace(world, "%s discards its packets to %llx", sim_node_name(world, n),
@@ -183,64 +181,17 @@ static void link_breaks(struct sim_world *world, unsigned variant)
 }
 
 /* The primary has no voter, and only the third node reaches it. */
-static void strand_primary(struct sim_world *world, unsigned variant)
+static void stranded_primary_returns(struct sim_world *world, unsigned variant)
 {
     world->family->member[2].cut = true;
     pass(world, 10000 + 300 * variant);
     begin(world);
-    for (unsigned attempt = 0; attempt < 10; attempt++) {
-        set_links(world, 1, 6, false);
-        pass(world, 15000);
-        set_links(world, 1, 4, true);
-        pass(world, 1000);
-        if (!(world->ring[world->node[2].ring].members & 1))
-            break;
-        expect_return(world); /* Corosync has chosen the primary's node by chance */
-    }
+    set_links(world, 1, 6, false);
+    pass(world, 15000);
+    set_links(world, 1, 4, true);
     for (unsigned s = 0; s < 150 && !sim_server_runs(world, 0, 1); s++)
         pass(world, 1000);
-}
-
-static void stranded_primary_returns(struct sim_world *world, unsigned variant)
-{
-    strand_primary(world, variant);
     expect(world, serves_after(world, 60000) == 1, "the primary's node joins the cluster");
-    expect_return(world);
-}
-
-/* An instance on the third node, which stops if the second node leaves to admit the primary. */
-static uint16_t add_app(struct sim_world *world, int32_t above_primary)
-{
-    uint16_t app = (uint16_t)world->family->count;
-    struct hf_instance_spec *all = world->spec->instances;
-    *world->spec = sim_state_of(world)->spec;
-    sim_spec_instance(world->spec, app, "app");
-    all[app].possible = sim_bit(2);
-    all[app].priority = hf_spec_priority(&all[0]) + above_primary;
-    all[app].priority_stated = true;
-    expect(world, sim_apply(world, world->spec), "the configuration is accepted");
-    pass(world, 10000);
-    expect(world, member(world, app)->phase == HF_ONLINE, "the other instance starts");
-    return app;
-}
-
-static void stranded_primary_outranks(struct sim_world *world, unsigned variant)
-{
-    uint16_t app = add_app(world, -1);
-    strand_primary(world, variant);
-    expect(world, serves_after(world, 60000) == 1, "the more important instance serves");
-    expect(world, member(world, app)->phase == HF_ONLINE, "the other instance starts again");
-    expect_return(world);
-}
-
-static void stranded_primary_yields(struct sim_world *world, unsigned variant)
-{
-    uint16_t app = add_app(world, (int32_t)(variant % 2));
-    strand_primary(world, variant);
-    if (nodes[1].was_muted)
-        sim_violation(world,
-                      "I5: an instance loses quorum for a primary that is not more important");
-    expect(world, member(world, app)->phase == HF_ONLINE, "the other instance serves");
     expect_return(world);
 }
 
@@ -255,14 +206,13 @@ static void node_returns_promptly(struct sim_world *world, unsigned variant)
 }
 
 #define QUORUM .preferred = 2, .holder = 1, .required = 1, .quorum = true
-#define DUO .nodes = 3, .members = 2, .preferred = 1, .holder = 1
 
 const struct sim_story sim_link_stories[] = {
     {"a link breaks", link_breaks, {.nodes = 3, .members = 3, QUORUM}},
     {"a link between two pairs breaks", link_breaks, {.nodes = 5, .members = 5, QUORUM}},
-    {"a stranded primary returns", stranded_primary_returns, {DUO}},
-    {"a stranded primary outranks another instance", stranded_primary_outranks, {DUO}},
-    {"a stranded primary yields to another instance", stranded_primary_yields, {DUO}},
+    {"a stranded primary returns",
+     stranded_primary_returns,
+     {.nodes = 3, .members = 2, .preferred = 1, .holder = 1}},
     {"a node returns promptly", node_returns_promptly, {.nodes = 3, .members = 3, QUORUM}},
     {0},
 };

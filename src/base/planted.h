@@ -102,7 +102,6 @@
     X(MEMBERS_IGNORE_IN_TURN, 0, "a node stays excluded after the repair of its links")            \
     X(OLD_LINKS_TRUSTED, 0, "a node acts on links that it read before the ring was disturbed")     \
     X(STRANDED_PRIMARY_STAYS_OUT, 0, "a partial partition keeps the only possible primary down")   \
-    X(STRANDED_PRIMARY_STOPS_ANY, 0, "a stranded primary stops a more important instance")         \
     X(SLOW_START_IS_STALL, 0, "a primary is deposed as soon as a slow restart has finished")       \
     X(FUTILE_FAILOVER, 0, "members that cannot reach each other depose one primary after another") \
     X(STOP_UNPREPARED, 0, "a planned stop begins before its checkpoint is written")                \

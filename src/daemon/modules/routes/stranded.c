@@ -7,56 +7,31 @@
  */
 #include "daemon/modules/routes/stranded.h"
 
-#include "base/planted.h"
 #include "core/maintenance.h"
 #include "core/node_set.h"
-#include "core/relation.h"
 #include "core/replication/group.h"
-
-static bool is_stranded(const struct hf_state *state, uint16_t i)
-{
-    const struct hf_instance_state *one = &state->instances[i];
-    return hf_spec_is_member(&state->spec.instances[i]) && one->copy.role == HF_COPY_PRIMARY &&
-           one->wanted && one->owner == HF_NODE_NONE && !hf_in_maintenance(state, i);
-}
 
 uint64_t hf_stranded_nodes(const struct hf_state *state, uint64_t ring)
 {
     uint64_t nodes = 0;
     for (uint16_t i = 0; i < state->instance_end; i++) {
-        if (is_stranded(state, i))
+        const struct hf_instance_state *one = &state->instances[i];
+        if (hf_spec_is_member(&state->spec.instances[i]) && one->copy.role == HF_COPY_PRIMARY &&
+            one->wanted && one->owner == HF_NODE_NONE && !hf_in_maintenance(state, i))
             nodes |= hf_bit(hf_member_node(&state->spec.instances[i]));
     }
     return nodes & ~ring;
 }
 
-/* Commits can depend on a replica, so it counts as much as its primary. */
-static int32_t weight_of(const struct hf_state *state, const int32_t *weights, uint16_t i)
+/* The replicas of a replicated instance do not count, because they have failsafe mode. */
+static uint64_t serving_nodes(const struct hf_state *state)
 {
-    int32_t root = weights[hf_copy_root(state, i)];
-    return root > weights[i] ? root : weights[i];
-}
-
-/* The nodes of the instances that must not stop for the primaries on that node (I5). The replicas
- * of a replicated instance do not count, because they have failsafe mode. An instance in
- * maintenance mode always counts, because it would not start again. */
-static uint64_t protected_nodes(const struct hf_state *state, uint8_t stranded)
-{
-    int32_t weights[HF_INSTANCES_MAX], highest = INT32_MIN;
     uint64_t nodes = 0;
-    hf_weigh(&state->spec, state->instance_end, weights);
-    for (uint16_t i = 0; i < state->instance_end; i++) {
-        if (is_stranded(state, i) && hf_member_node(&state->spec.instances[i]) == stranded &&
-            weight_of(state, weights, i) > highest)
-            highest = weight_of(state, weights, i);
-    }
     for (uint16_t i = 0; i < state->instance_end; i++) {
         const struct hf_instance_spec *spec = &state->spec.instances[i];
         const struct hf_instance_state *one = &state->instances[i];
         bool replica = hf_spec_is_member(spec) && one->copy.role != HF_COPY_PRIMARY;
-        bool yields = (weight_of(state, weights, i) < highest && !hf_in_maintenance(state, i)) ||
-                      HF_PLANTED(STRANDED_PRIMARY_STOPS_ANY);
-        if (spec->name[0] && one->owner != HF_NODE_NONE && !replica && !yields)
+        if (spec->name[0] && one->owner != HF_NODE_NONE && !replica)
             nodes |= hf_bit(one->owner);
     }
     return nodes;
@@ -77,8 +52,7 @@ static bool can_admit(const struct hf_state *state, const struct hf_partition *p
             staying |= hf_bit(n) & partition->ring;
     }
     uint64_t lose_quorum = partition->ring & ~(is_majority(state, staying) ? staying : 0);
-    return is_majority(state, staying | hf_bit(node)) &&
-           !(protected_nodes(state, node) & lose_quorum);
+    return is_majority(state, staying | hf_bit(node)) && !(serving_nodes(state) & lose_quorum);
 }
 
 uint8_t hf_stranded_by_self(const struct hf_state *state, const struct hf_partition *partition)

@@ -16,7 +16,7 @@ struct hf_partition {
 uint64_t hf_stranded_nodes(const struct hf_state *state, uint64_t ring);
 
 /* One of those nodes that could form a majority if this node left the ring, or HF_NODE_NONE. The
- * change of rings may stop only instances with a lower priority. */
+ * change of rings must not stop any instance. */
 uint8_t hf_stranded_by_self(const struct hf_state *state, const struct hf_partition *partition);
 
 #endif

@@ -9,7 +9,7 @@
 #include "core/node_set.h"
 #include "daemon/modules/routes/stranded.h"
 
-enum { GROUP, REPLICA, PRIMARY, OTHER, IMPORTANT };
+enum { GROUP, REPLICA, PRIMARY, OTHER };
 enum { SELF, EXCLUDED, THIRD, FOURTH, FIFTH };
 
 static struct hf_state cluster;
@@ -87,45 +87,6 @@ static void test_no_other_instance_loses_quorum(void **state)
     assert_false(leaves());
 }
 
-static void set_priority(uint16_t i, int32_t priority)
-{
-    cluster.spec.instances[i].priority = priority;
-    cluster.spec.instances[i].priority_stated = true;
-}
-
-static void test_only_a_lower_priority_yields(void **state)
-{
-    (void)state;
-    add_instance(OTHER, HF_COPY_NONE, THIRD, THIRD);
-    set_priority(GROUP, 20);
-    set_priority(OTHER, 20);
-    assert_false(leaves());
-    set_priority(OTHER, 19);
-    assert_true(leaves());
-    cluster.instances[OTHER].maintenance = true;
-    assert_false(leaves());
-}
-
-/* The important instance is on a node that keeps quorum. */
-static void test_what_an_important_instance_needs_does_not_yield(void **state)
-{
-    (void)state;
-    add_node(FOURTH);
-    add_node(FIFTH);
-    partition.reached[FOURTH] = partition.reached[FIFTH] = hf_bit(EXCLUDED);
-    add_instance(OTHER, HF_COPY_NONE, SELF, SELF);
-    add_instance(IMPORTANT, HF_COPY_NONE, THIRD, THIRD);
-    set_priority(OTHER, 1);
-    set_priority(IMPORTANT, 100);
-    assert_true(leaves());
-    cluster.spec.instances[OTHER].copies.follows = IMPORTANT + 1;
-    assert_false(leaves());
-    cluster.spec.instances[OTHER].copies.follows = 0;
-    cluster.spec.instances[IMPORTANT].after[0] = OTHER;
-    cluster.spec.instances[IMPORTANT].after_count = 1;
-    assert_false(leaves());
-}
-
 static void test_five_nodes(void **state)
 {
     (void)state;
@@ -146,8 +107,6 @@ int main(void)
         cmocka_unit_test_setup(test_only_in_a_partial_partition, begin),
         cmocka_unit_test_setup(test_only_for_a_primary_that_would_start, begin),
         cmocka_unit_test_setup(test_no_other_instance_loses_quorum, begin),
-        cmocka_unit_test_setup(test_only_a_lower_priority_yields, begin),
-        cmocka_unit_test_setup(test_what_an_important_instance_needs_does_not_yield, begin),
         cmocka_unit_test_setup(test_five_nodes, begin),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
