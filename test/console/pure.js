@@ -100,7 +100,8 @@ export default {
         assert.equal(saySite(standby), "other site: not replicating");
         assert.equal(saySite({ copy: { role: "primary", other_site } }), "other site: not replicating");
         assert.equal(saySite({ copy: { role: "primary", other_site: null } }), "");
-        assert.match(memberDetail({ role: "replica", state: "streaming", standby_leader: true }), /^standby leader/);
+        assert.match(memberDetail({ role: "replica", state: "streaming", standby_leader: true }),
+            /^streaming · standby leader/);
     },
 
     csv_has_no_formula() {
