@@ -303,9 +303,13 @@ static struct hf_local_view end_old_archiver(struct hf_host *host, uint16_t i)
 /* The next tick would be too late: after `offline`, an administrator can mount the disk at once. */
 static void on_history(struct hf_host *host, const struct hf_history_record *record)
 {
-    const struct backups *backups = HF_STATE(host, backups);
+    struct backups *backups = HF_STATE(host, backups);
+    struct hf_local_view view;
     if (record->instance >= HF_INSTANCES_MAX)
         return;
+    hf_core_local_view(host->core, record->instance, &view);
+    if (view.phase != HF_ONLINE)
+        reset(&backups->backlogs[record->instance].periodic);
     uint16_t root = hf_copy_root(hf_core_state(host->core), record->instance);
     if (backups->archiver[root])
         (void)end_old_archiver(host, root);
