@@ -13,6 +13,8 @@
 #include "daemon/words/json.h"
 #include "daemon/words/reply.h"
 
+#define TRANSLATED_MAX (1U << 20) /* four versions of a longer text could overflow an answer */
+
 struct changes {
     json_t *list;
     bool failed;
@@ -121,12 +123,15 @@ static json_t *write_text(const struct hf_state *state, struct hf_spec *spec, ui
     if (!hide && hf_config_hide_secrets(spec) &&
         (hf_config_write_for(state->format, spec, &masked) < 0 || !hf_strbuf_ok(&masked)))
         return NULL;
+    json_t *manual = text.length > TRANSLATED_MAX
+                         ? NULL
+                         : json_pack("{s:o, s:o}", "text", with_manual_names(&text), "masked",
+                                     with_manual_names(&masked));
     return hf_control_ok(
-        json_pack("{s:o, s:o, s:{s:o, s:o}, s:b, s:I, s:I}", "text", hf_control_text(text.data),
-                  "masked", hf_control_text(masked.length ? masked.data : NULL), "manual", "text",
-                  with_manual_names(&text), "masked", with_manual_names(&masked), "hidden", hidden,
-                  "version", (json_int_t)(version ? version : state->config_version), "present",
-                  (json_int_t)state->config_version));
+        json_pack("{s:o, s:o, s:o*, s:b, s:I, s:I}", "text", hf_control_text(text.data), "masked",
+                  hf_control_text(masked.length ? masked.data : NULL), "manual", manual, "hidden",
+                  hidden, "version", (json_int_t)(version ? version : state->config_version),
+                  "present", (json_int_t)state->config_version));
 }
 
 static json_t *write_version(const struct hf_state *state, const struct hf_control_request *request,
