@@ -40,7 +40,7 @@ class Defaults(Holdfast):
 class ReplicatedDefaults(Defaults):
     """A primary and one synchronous replica. The third node only votes."""
 
-    def prepare_disk(self) -> None:
+    def prepare_disk(self, certificates: bool = False) -> None:
         if self.instance.engine == "mariadb":
             self.install_mariadb()
         else:

@@ -27,7 +27,8 @@ def _type(pair, *commands):
 def _replace_files(pair, *commands):
     offline, mount, umount, online = _section(pair, "Replace files on the disk")[:4]
     _type(pair, offline)
-    jobs = pair.world.in_node(pair.instance.owners[:3], "pgrep -af 'holdfast-ship (look|tidy|backlog)$'", check=False).out
+    find = "pgrep -af 'holdfast-ship (look|tidy|backlog)$'"
+    jobs = pair.world.in_node(pair.instance.owners[:3], find, check=False).out
     expect(not jobs, f"no backup job is left to read the disk that the administrator mounts: {jobs}")
     _type(pair, mount)
     pair.must("offline", pair.replica["name"], "--yes")
