@@ -7,5 +7,7 @@
 /* The organization in the self-signed certificate that holdfast-web presents until the authority
  * has issued one. */
 #define HF_WEB_PROVISIONAL "Holdfast (provisional)"
+/* How long clients wait for the issued certificate. holdfastd normally needs 3 s. */
+#define HF_WEB_REPLACED_MS 15000U
 
 #endif

@@ -16,7 +16,6 @@
 #include "tls/pin.h"
 
 #define CONNECT_MS 10000L
-#define REPLACED_MS 15000U /* holdfastd normally replaces a certificate within 3 s */
 #define POLL_MS 250
 #define PINS_FIELD 6
 
@@ -125,7 +124,7 @@ static enum fetched fetch(const char *node, const char *pins, struct hf_strbuf *
 enum hf_guard_fetched hf_guard_certificate_fetch(const char *node, const char *pins,
                                                  struct hf_strbuf *pem, struct hf_error *error)
 {
-    uint64_t end_ms = hf_monotonic_ms() + REPLACED_MS;
+    uint64_t end_ms = hf_monotonic_ms() + HF_WEB_REPLACED_MS;
     enum fetched fetched = fetch(node, pins, pem, error);
     while ((fetched == FETCHED_PROVISIONAL || fetched == FETCHED_OUTDATED) &&
            hf_left_ms(end_ms) > 0) {

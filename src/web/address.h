@@ -4,7 +4,7 @@
  * While it runs, holdfast-web holds a lock on the file HF_WEB_ANNOUNCED in its folder of /run:
  *
  *     {"listen":"","port":5412,"name":null | "{node}.example.com" |
- * {"db1":"one.example.com"},"fingerprint":"AB:..."}
+ * {"db1":"one.example.com"},"fingerprint":"AB:...","provisional":false}
  */
 #ifndef HF_WEB_ADDRESS_H
 #define HF_WEB_ADDRESS_H

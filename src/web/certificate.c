@@ -338,6 +338,14 @@ void hf_web_fingerprint(const SSL_CTX *tls, struct hf_strbuf *out)
         hf_strbuf_addf(out, "%s%02X", i ? ":" : "", digest[i]);
 }
 
+bool hf_web_is_provisional(const X509 *certificate)
+{
+    char organization[64] = "";
+    (void)X509_NAME_get_text_by_NID(X509_get_issuer_name(certificate), NID_organizationName,
+                                    organization, sizeof(organization));
+    return strcmp(organization, HF_WEB_PROVISIONAL) == 0;
+}
+
 int64_t hf_web_certificate_ends(const SSL_CTX *tls)
 {
     return (int64_t)(hf_certificate_expiry_ms(SSL_CTX_get0_certificate(tls)) / 1000);

@@ -29,6 +29,9 @@ uint64_t hf_web_tls_files(const struct hf_web_settings *settings, const char *st
 /* SHA-256, as browsers show it. */
 void hf_web_fingerprint(const SSL_CTX *tls, struct hf_strbuf *out);
 
+/* The service has signed it itself, and holdfastd will replace it. */
+bool hf_web_is_provisional(const X509 *certificate);
+
 /* In seconds since 1970. */
 int64_t hf_web_certificate_ends(const SSL_CTX *tls);
 

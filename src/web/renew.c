@@ -6,9 +6,6 @@
  */
 #include "web/renew.h"
 
-#include <string.h>
-
-#include "base/ca.h"
 #include "base/clock.h"
 #include "base/encoding.h"
 #include "tls/pin.h"
@@ -38,11 +35,8 @@ static json_t *describe_supplied(const struct hf_web_settings *settings, const c
  * long as that release would have kept it. Returns that time, or 0. */
 static uint64_t kept_until_ms(X509 *certificate, const struct hf_web_names *names)
 {
-    char organization[64] = "";
-    (void)X509_NAME_get_text_by_NID(X509_get_issuer_name(certificate), NID_organizationName,
-                                    organization, sizeof(organization));
     bool released =
-        strcmp(organization, HF_WEB_PROVISIONAL) != 0 &&
+        !hf_web_is_provisional(certificate) &&
         X509_NAME_cmp(X509_get_issuer_name(certificate), X509_get_subject_name(certificate)) == 0;
     return released && hf_certificate_covers(certificate, names->configured)
                ? hf_certificate_expiry_ms(certificate) - HF_WEB_RENEW_MS

@@ -1,6 +1,7 @@
 /* holdfast web login, token, logout: sessions for console and API. */
 #include <fcntl.h>
 #include <getopt.h>
+#include <poll.h>
 #include <pwd.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -9,6 +10,8 @@
 #include <sys/file.h>
 #include <unistd.h>
 
+#include "base/ca.h"
+#include "base/clock.h"
 #include "base/json.h"
 #include "cli/answer.h"
 #include "cli/output/time_text.h"
@@ -19,6 +22,8 @@
 
 #define VERB "web"
 #define TOKEN_S (90 * 86400)
+#define START_MS 1000U
+#define POLL_MS 100
 
 struct wish {
     json_t *request;
@@ -81,6 +86,21 @@ static json_t *announced(void)
     json_t *json = flock(fd, LOCK_SH | LOCK_NB) < 0 ? json_loadfd(fd, 0, NULL) : NULL;
     (void)close(fd);
     return json;
+}
+
+/* systemctl returns before the service has started. After its first start, the service has a
+ * provisional certificate, whose fingerprint would be out of date before a browser shows it. */
+static json_t *announced_for_login(void)
+{
+    uint64_t begin_ms = hf_monotonic_ms();
+    for (;;) {
+        json_t *web = announced();
+        bool ready = web && !json_is_true(json_object_get(web, "provisional"));
+        if (ready || hf_left_ms(begin_ms + (web ? HF_WEB_REPLACED_MS : START_MS)) <= 0)
+            return web;
+        json_decref(web);
+        (void)poll(NULL, 0, POLL_MS);
+    }
 }
 
 static int find_url(const json_t *web, struct hf_web_url *ret)
@@ -151,7 +171,7 @@ static int tell_link(const struct wish *wish, const json_t *web, const char *url
 static int login(const struct wish *wish)
 {
     struct hf_web_url url;
-    json_t *reply = NULL, *web = announced();
+    json_t *reply = NULL, *web = announced_for_login();
     int code = find_url(web, &url);
     if (code == HF_EXIT_OK)
         code = hf_answer_get(json_incref(wish->request), &reply);

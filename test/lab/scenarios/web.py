@@ -83,10 +83,21 @@ def _operations_follow_roles(ask, sessions):
     expect("messages" in done and "messages" not in seen, f"a viewer gets no output of the jobs: {seen}")
 
 
+def _first_login_shows_the_lasting_fingerprint(node):
+    file = "/var/lib/holdfast-web/certificate.pem"
+    printed = node.run(f"systemctl stop holdfast-web && rm {file} && systemctl start holdfast-web && "
+                       "holdfast web login 2>&1", timeout=SOON_S).out
+    wait_until(lambda: "Holdfast-CA" in node.run(f"openssl x509 -noout -issuer -in {file}").out, SOON_S,
+               "the cluster issues the certificate")
+    issued = node.run(f"openssl x509 -noout -fingerprint -sha256 -in {file}").out.partition("=")[2].strip()
+    expect(issued and issued in printed, f"login prints {issued}: {printed}")
+
+
 def test_web_roles_and_names(world):
     _people(world)
     with _web(world) as ask:
         db1 = world.node("db1")
+        _first_login_shows_the_lasting_fingerprint(db1)
         expect(_as(world, "nora", "holdfast", "web", "login").rc == 4, "no role, no link")
         expect(_as(world, "vera", "holdfast", "web", "token", "--role", "operate").rc == 4, "nor more than one has")
         token = {"token": login_link(db1, "otto").partition("#login=")[2]}
