@@ -1,6 +1,7 @@
 /* assess.c - derives the assessment from the state and the evidence. README.md has the rules. */
 #include "core/assess/assess.h"
 
+#include "base/planted.h"
 #include "core/maintenance.h"
 #include "core/node_set.h"
 #include "core/owners.h"
@@ -339,14 +340,16 @@ static void assess_waits(struct hf_assessment *a)
     a->held = (uint8_t)(held & ~required & ~(unsigned)responding);
 }
 
-/* The primary sends no reports, so only its replicas can vouch for it. */
+/* The primary sends no reports, so only its replicas can vouch for it. The last report of a replica
+ * that fails its health check may be old. */
 static enum hf_commits commits_by_replicas(const struct hf_assessment *a)
 {
     struct hf_commit_rule rule = hf_rule_for_commits(a->state, a->leader);
     unsigned attached = 0, possible = 0;
     for (unsigned k = 0; k < a->count; k++) {
         const struct hf_member_evidence *own = &a->evidence.of[k];
-        attached |= (unsigned)((own->said & HF_SAID_PRIMARY_ANSWERS) != 0) << k;
+        if (own->said & HF_SAID_PRIMARY_ANSWERS && (!own->faulty || HF_PLANTED(FAULTY_VOUCHES)))
+            attached |= 1U << k;
         if (state_of(a, k)->owner != HF_NODE_NONE &&
             (own->streams || hf_member_is_down(a->state, a->members[k])))
             possible |= 1U << k;
