@@ -50,7 +50,7 @@ static void show_schedules(const json_t *shipping, int64_t now_ms,
                           hf_json_text(drill, "mark"), hf_json_text(drill, "node"),
                           hf_time_took(hf_json_int(drill, "took_ms")).text);
     else if (json_is_object(drill))
-        hf_strbuf_add(out, "restore test: none yet\n");
+        hf_strbuf_add(out, "scheduled restore test: none yet\n");
     if (hf_json_text(drill, "progress")[0])
         hf_terminal_wrapf(terminal, out, "restore test: %s", hf_json_text(drill, "progress"));
 }
