@@ -161,6 +161,32 @@ def test_replicated_sets_aside_newer_than_snapshot(world):
     expect(orders.sql(COUNT) == "100", "the rows are recovered")
 
 
+def test_replicated_sets_aside_after_damaged_wal(world):
+    """The election is proved, but the administrator then gives up WAL that only the former primary can read."""
+    orders = Replicated(world, more="    owners: {possible: [db1, db2]}\n").begin("db1")
+    orders.sql("SELECT pg_wal_replay_pause()", "db2")
+    wait_until(lambda: orders.sql("SELECT pg_get_wal_replay_pause_state()", "db2") == "paused", DEADLINE_S, "the pause")
+    file, offset = orders.sql("SELECT * FROM pg_walfile_name_offset("
+                              "pg_logical_emit_message(true, 'x', repeat('x', 2000000)) - 100)").split("|")
+    orders.sql("CREATE TABLE late AS SELECT 1")
+    world.in_node("db2", f"printf damage | dd of={DATA}/pg_wal/{file} bs=1 seek={offset} conv=notrunc,fsync")
+    world.lab.power_off("db1")
+    wait_until(lambda: world.in_node("db2", f"rm {DATA}/holdfast.wal-damaged", check=False).rc == 0, DEADLINE_S,
+               "the promotion fails")
+    world.cluster.attempt("db2", "online", "orders@db2")
+    expect(orders.wait_healthy(0, but="db1") == "db2", "the replica is promoted after the consent")
+    world.lab.power_on("db1")
+    orders.wait_healthy()
+    aside = set_aside.wait_set_aside(world.cluster, "orders@db1")
+    expect(set_aside.query_postgresql(world, aside, "TABLE late") == "1", "the former primary preserves its commit")
+    set_aside.remove(world, aside)
+    with orders.rows():
+        world.lab.power_off("db2")
+        world.lab.power_on("db2")
+        orders.wait_healthy()
+    expect(not set_aside.listed(world.cluster, "orders@db2"), "the next failover needs only a rewind")
+
+
 def test_replicated_sets_aside_manual_start(world):
     """A former primary commits after a proved election. It loses power before Holdfast sees it."""
     orders = Replicated(world, more="quarantine: {failures: 0}\n").begin()     # earlier scenarios have failed db1 too

@@ -183,6 +183,8 @@ void hf_postgresql_note_received(const struct hf_driver_request *request, uint64
                                  uint64_t position);
 void hf_postgresql_forget_received(const struct hf_driver_request *request);
 void hf_postgresql_note_damage(const struct hf_driver_request *request);
+/* Whether damage was noted. This outlasts the deletion of HF_WAL_DAMAGED_FILE. */
+bool hf_postgresql_lost_received(const struct hf_driver_request *request);
 /* Reads the WAL that a stopped standby will replay, and redirects the tablespaces that it creates.
  * Returns how many, or a negative errno with an error. ret->next is 0 if nothing could be read. */
 int hf_postgresql_read_ahead(const struct hf_driver_request *request, struct hf_wal *ret,

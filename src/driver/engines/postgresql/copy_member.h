@@ -86,6 +86,8 @@ bool hf_postgresql_common_end(struct hf_source *source, uint64_t *ret);
 /* Whether each of the source's promotions since the local timeline kept every acknowledged commit.
  * The source's connection must be open. */
 bool hf_postgresql_promotions_proved(struct hf_source *source);
+/* Whether one of those promotions gave up damaged WAL, or the source does not answer. */
+bool hf_postgresql_promotion_lost_wal(struct hf_source *source);
 /* Whether local WAL that the source lacks has diverged. Otherwise the source may yet catch up. */
 bool hf_source_can_reject(const struct hf_source *source);
 /* Removes the history of timelines that a stopped standby has heard of but never entered. */

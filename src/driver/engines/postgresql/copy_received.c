@@ -17,30 +17,47 @@
 
 #define QUICK_BYTES (UINT64_C(64) << 20)
 #define TELL_MS 1000U
+#define DAMAGED " damaged"
 
-static uint64_t load(const struct hf_driver_engine *engine, uint64_t *ret_timeline)
+struct received {
+    uint64_t timeline, position;
+    bool damaged; /* more was received, but could not be read */
+};
+
+static struct received load(const struct hf_driver_engine *engine)
 {
     char text[64], *rest;
     if (hf_server_read_file(engine->user, engine->data, HF_RECEIVED_FILE, text, sizeof(text)) < 0)
         text[0] = '\0';
-    *ret_timeline = strtoull(text, &rest, 10);
-    return strtoull(rest, NULL, 10);
+    uint64_t timeline = strtoull(text, &rest, 10);
+    return (struct received){timeline, strtoull(rest, NULL, 10), strstr(rest, DAMAGED) != NULL};
+}
+
+static int store(const struct hf_driver_request *request, struct received received)
+{
+    return hf_copy_data_write(request, HF_RECEIVED_FILE,
+                              hf_ship_path("%" PRIu64 " %" PRIu64 "%s\n", received.timeline,
+                                           received.position, received.damaged ? DAMAGED : "")
+                                  .text);
 }
 
 uint64_t hf_postgresql_received(const struct hf_driver_request *request)
 {
-    return load(&request->engine, &(uint64_t){0});
+    return load(&request->engine).position;
+}
+
+bool hf_postgresql_lost_received(const struct hf_driver_request *request)
+{
+    return load(&request->engine).damaged;
 }
 
 /* Streaming restarts at the beginning of a segment, but only a new timeline discards WAL. */
 void hf_postgresql_note_received(const struct hf_driver_request *request, uint64_t timeline,
                                  uint64_t position)
 {
-    uint64_t before;
-    if (load(&request->engine, &before) < position || before != timeline)
-        (void)hf_copy_data_write(
-            request, HF_RECEIVED_FILE,
-            hf_ship_path("%" PRIu64 " %" PRIu64 "\n", timeline, position).text);
+    struct received before = load(&request->engine);
+    if (before.position < position || before.timeline != timeline)
+        (void)store(request, (struct received){timeline, position, before.damaged});
 }
 
 void hf_postgresql_forget_received(const struct hf_driver_request *request)
@@ -52,7 +69,7 @@ void hf_postgresql_forget_received(const struct hf_driver_request *request)
 void hf_postgresql_note_damage(const struct hf_driver_request *request)
 {
     if (hf_copy_data_touch(request, HF_WAL_DAMAGED_FILE) == 0)
-        hf_postgresql_forget_received(request);
+        (void)store(request, (struct received){.damaged = true});
 }
 
 static bool inspect_segment(void *argument, const char *name)

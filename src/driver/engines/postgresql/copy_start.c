@@ -106,8 +106,11 @@ static bool wait_for_source(struct start *start, bool new_slot)
             expire_comparison(start);
         if (answers && !awaits_promotion(start) &&
             (!new_slot || hf_source_is_readable(&start->source, false)) &&
-            hf_source_slot(&start->source, new_slot))
-            return true;
+            hf_source_slot(&start->source, new_slot)) {
+            start->data.source_skipped = hf_postgresql_promotion_lost_wal(&start->source);
+            if (start->source.connection.pg)
+                return true;
+        }
         hf_source_close(&start->source);
         reply.finding = HF_FINDING_START_BLOCKED;
         hf_reply_fail(&reply, HF_DRV_RECOVERS, 0, "waiting for the primary: %s",

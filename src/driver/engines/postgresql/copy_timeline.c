@@ -18,8 +18,9 @@
 #include "driver/engines/postgresql/wal.h"
 
 #define ASK_SITE_MS 1000U
-#define PAGE_ADDRESS 8U  /* offset in the page header */
-#define PROVED " proved" /* ends the comment of a promotion that kept every acknowledged commit */
+#define PAGE_ADDRESS 8U    /* offset in the page header */
+#define PROVED " proved"   /* ends the comment of a promotion that kept every acknowledged commit */
+#define DAMAGED " damaged" /* ends that of a promotion that gave up unreadable WAL */
 
 static struct hf_ship_path history_name(uint32_t timeline)
 {
@@ -220,6 +221,20 @@ bool hf_postgresql_promotions_proved(struct hf_source *source)
            all_proved(history.data, hf_postgresql_timelines(&source->request->engine).written);
 }
 
+bool hf_postgresql_promotion_lost_wal(struct hf_source *source)
+{
+    uint32_t own = hf_postgresql_timelines(&source->request->engine).written;
+    struct hf_strbuf HF_STRBUF_CLEANUP history;
+    uint64_t unused = 0;
+    size_t shared = 0;
+    hf_strbuf_init(&history);
+    if (!hf_source_history(source, source->timeline, &history))
+        return true;
+    for (uint32_t parent = own; history.length && parent > 1 && !shared;)
+        shared = find_entry(history.data, --parent, &unused);
+    return history.length && strstr(history.data + shared, DAMAGED "\n");
+}
+
 /* Whether the other site's primary lacks the local timeline. Callers poll, so the answer is kept.
  */
 static bool is_abandoned(const struct hf_driver_request *request)
@@ -312,10 +327,12 @@ void hf_postgresql_drop_partial_switch(const struct hf_driver_request *request)
 /* The comment needs no sync: the server syncs the copy that it makes. */
 void hf_postgresql_tag_timeline(const struct hf_driver_request *request)
 {
+    bool damaged = hf_postgresql_lost_received(request);
+    const char *outcome = request->copy.proved ? PROVED : "";
     struct hf_ship_path tag = hf_ship_path("# %u.%" PRIx64 "%s\n", request->node, hf_wall_ms(),
-                                           request->copy.proved ? PROVED : "");
+                                           damaged ? DAMAGED : outcome);
     uint32_t parent = hf_postgresql_timelines(&request->engine).known;
-    if (request->copy.replicated)
+    if (request->copy.replicated || damaged)
         (void)hf_copy_data_append(request, history_name(parent).text, tag.text);
 }
 
@@ -340,8 +357,7 @@ bool hf_postgresql_lacks_own_tag(const struct hf_driver_request *request)
 /* Timeline 1 normally has no history file. */
 void hf_postgresql_untag_timeline(const struct hf_driver_request *request)
 {
-    if (request->copy.replicated)
-        (void)hf_postgresql_remove_file(&request->engine, history_name(1).text);
+    (void)hf_postgresql_remove_file(&request->engine, history_name(1).text);
 }
 
 int hf_postgresql_untag_history(const char *user, const char *path)
