@@ -98,7 +98,8 @@ bool hf_history_missed_cold_start(const struct hf_state *state, uint64_t n)
 bool hf_history_undated(const struct hf_state *state, uint64_t n)
 {
     const struct hf_history_record *record = record_at(state, n);
-    if (record->type != HF_CHANGE_ASSIGN && record->type != HF_CHANGE_CLEARED)
+    bool vacates = record->type == HF_CHANGE_COPY && record->phase == HF_COPY_VACATE;
+    if (record->type != HF_CHANGE_ASSIGN && record->type != HF_CHANGE_CLEARED && !vacates)
         return false;
     /* The replicas see how long their primary serves without its daemon. */
     if (record->reason.code == HF_REASON_DAEMON_LOST && hf_is_member(state, record->instance))

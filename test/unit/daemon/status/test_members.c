@@ -50,6 +50,26 @@ static void the_outage_includes_the_election(void **unused)
     assert_int_equal(hf_last_outage(state, slot(DB2)).ms, DETECT_MS + 5700);
 }
 
+/* The coordinator has booted meanwhile, so it has not seen the primary's node leave. */
+static void an_outage_without_quorum_is_not_understated(void **unused)
+{
+    (void)unused;
+    become_healthy();
+    input.wall_ms += 12000;
+    world_remember(
+        state, &(struct hf_history_record){.type = HF_CHANGE_CLEARED,
+                                           .instance = slot(DB3),
+                                           .wall_ms = input.wall_ms,
+                                           .reason = hf_reason_node(HF_REASON_QUORUM_LOST, DB3)});
+    decide(DB1, HF_COPY_VACATE, HF_REASON_DAEMON_LOST, 0);
+    lose(DB1);
+    input.wall_ms += 10000;
+    decide(DB2, HF_COPY_PROMOTE, HF_REASON_PROMOTED_UNPROVED, 0);
+    enter(DB2, HF_ONLINE);
+    assert_true(hf_last_outage(state, slot(DB2)).undated);
+    assert_int_equal(hf_last_outage(state, slot(DB2)).ms, 0);
+}
+
 static void expect_primary_route(const char *node)
 {
     json_auto_t *routes = hf_status_routes_json(&input);
@@ -462,6 +482,7 @@ int main(void)
         TEST(a_drained_replica_is_not_stranded),
         TEST(adoption_reports_a_missing_node),
         TEST(the_outage_includes_the_election),
+        TEST(an_outage_without_quorum_is_not_understated),
         TEST(the_route_leads_only_to_a_writable_server),
         TEST(offline_waits_for_every_member),
         TEST(a_new_data_directory_needs_the_whole_instance_offline),
