@@ -141,9 +141,11 @@ static void settings_are_inherited_and_compared(void **state)
                                       "@@max_allowed_packet, @@max_connections, @@long_query_time, "
                                       "@@time_zone, @@event_scheduler)"),
                         "utf8mb4,,67108864,400,3.000000,Test,OFF");
-    assert_string_equal(stream_until(&replica, streams).text, "");
+    struct hf_driver_reply alike = stream_until(&replica, streams);
+    assert_string_equal(alike.text, "");
+    assert_string_equal(alike.copies.differences, "");
     sql(&primary, "SET GLOBAL default_week_format = 3");
-    expect_part(stream_until(&replica, streams).text, "default_week_format");
+    expect_part(stream_until(&replica, streams).copies.differences, "default_week_format");
 }
 
 static bool lags(const struct hf_driver_reply *reply)
