@@ -327,7 +327,9 @@ static void assess_waits(struct hf_assessment *a)
                         rule.needed <= state->spec.instances[a->members[0]].copies.required;
     unsigned required = a->remote | (lacks_quorum ? rule.members : 0U);
     /* Every change of the rule has to be recorded first. */
-    unsigned held = a->evidence.unrecorded && !hf_rule_is_met(rule, responding) ? rule.members : 0U;
+    bool frozen =
+        a->evidence.unrecorded || (!hf_state_has_majority(state) && !HF_PLANTED(MINORITY_RELEASES));
+    unsigned held = frozen && !hf_rule_is_met(rule, responding) ? rule.members : 0U;
     for (unsigned k = 0; k < a->count; k++) {
         required |= (unsigned)hf_member_is_needed(state, a->members[k]) << k;
         held |= (unsigned)is_held(a, k) << k;
