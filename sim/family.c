@@ -129,6 +129,18 @@ uint8_t sim_source_of(const struct sim_world *world, uint8_t n, uint16_t copy, u
     return serves ? found : (uint8_t)HF_NODE_NONE;
 }
 
+/* An administrator can choose a deposed primary again while its node is still out of the cluster.
+ */
+static bool is_chosen_again(const struct sim_world *world, uint16_t i)
+{
+    uint8_t n = sim_member(world);
+    if (n == HF_NODE_NONE)
+        return false;
+    const struct hf_state *state = hf_core_state(world->node[n].core);
+    return state->instances[i].copy.role == HF_COPY_PRIMARY &&
+           state->instances[0].copy.term > world->family->term;
+}
+
 bool sim_may_outlive_quorum(const struct sim_world *world, uint8_t n, uint16_t i)
 {
     uint16_t of = 0;
@@ -136,7 +148,8 @@ bool sim_may_outlive_quorum(const struct sim_world *world, uint8_t n, uint16_t i
         return false;
     const struct sim_server *server = &world->family->server[n][i];
     if (server->role == HF_COPY_PRIMARY)
-        return server->connected && server->term == world->family->term;
+        return server->connected &&
+               (server->term == world->family->term || is_chosen_again(world, i));
     return sim_source_of(world, n, i, &of) != HF_NODE_NONE;
 }
 
