@@ -229,6 +229,9 @@ void sim_family_work(struct sim_world *world)
                     server->connected = 0;
                 if (!world->node[n].real[i].engine)
                     continue;
+                if (round == 2 && world->node[n].unserved_us && sim_may_outlive_quorum(world, n, i))
+                    world->node[n].real[i].stuck_us =
+                        world->now; /* I7's check may miss a short contact */
                 if (round == 0 && !server->pending && takes_commits(world, n, i)) {
                     sim_add_row(&family->member[i]);
                     server->pending = sim_log_rows(&family->member[i].log);
