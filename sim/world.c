@@ -104,7 +104,7 @@ void sim_world_reset(struct sim_world *world, uint64_t seed, unsigned nodes, boo
     world->seed = seed;
     world->rng.state = seed * 0x2545f4914f6cdd1dull + 1;
     world->now = world->order = world->changed_us = 0;
-    world->regime_us = world->thawed_us = 0;
+    world->regime_us = world->thawed_us = world->assessed_us = 0;
     world->heap_count = 0;
     world->nodes = nodes;
     world->ring_count = 1;
