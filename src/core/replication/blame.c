@@ -269,6 +269,17 @@ static bool has_better_network(const struct hf_replication *g, unsigned k)
            own < g->core->network[g->core->state.instances[g->members[k]].owner];
 }
 
+/* Waiting for a replica that could not take over would only prolong the outage. */
+static unsigned worth_waiting(const struct hf_replication *g)
+{
+    unsigned set = 0;
+    for (unsigned k = 0; k < g->count; k++) {
+        if (hf_member_votes(g, g->members[k]) || g->spec->required || HF_PLANTED(NON_VOTER_EXCUSED))
+            set |= 1U << k;
+    }
+    return set;
+}
+
 static void judge_replicas(const struct hf_replication *g, struct hf_blame *blame)
 {
     uint64_t said = hf_primary_observed(g);
@@ -276,10 +287,7 @@ static void judge_replicas(const struct hf_replication *g, struct hf_blame *blam
     for (unsigned k = 0; k < g->count; k++) {
         if (!(said & HF_SAID_SILENT(k)))
             continue;
-        /* Waiting for a replica that could not take over would only prolong the outage. */
-        bool worth_waiting =
-            hf_member_votes(g, g->members[k]) || g->spec->required || HF_PLANTED(NON_VOTER_EXCUSED);
-        if (untested && worth_waiting && !has_been_silent(g, blame, k, UNTESTED_MS)) {
+        if (untested && worth_waiting(g) >> k & 1 && !has_been_silent(g, blame, k, UNTESTED_MS)) {
             blame->excused |= (uint8_t)(1U << k);
             continue;
         }
@@ -333,5 +341,7 @@ uint64_t hf_blame_for_format(struct hf_core *core, uint16_t i, uint64_t said)
     note(core, since_ms, said & HF_SAID_UNTESTED);
     if (!*since_ms || core->state.format >= HF_FORMAT_FIFTH)
         return said;
-    return excuse(&core->state, i, said, core->now_ms < *since_ms + UNTESTED_MS ? UINT8_MAX : 0);
+    const struct hf_replication g = hf_replication_of(core, i, NULL);
+    return excuse(&core->state, i, said,
+                  core->now_ms < *since_ms + UNTESTED_MS ? worth_waiting(&g) : 0);
 }
