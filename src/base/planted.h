@@ -117,6 +117,7 @@
     X(EXIT_BEGINS_OUTAGE, 0, "an outage omits the silence before the exit of a server")            \
     X(FAULTY_VOUCHES, 0, "a failed replica's last report shows a lost primary as available")       \
     X(MINORITY_RELEASES, 0, "a lost replica counts as released, although no majority can do so")   \
+    X(CUT_OFF_PRIMARY_SERVES, 0, "a primary without its public network counts as available")       \
     X(NON_VOTER_STALL_IGNORED, 0, "a stalled primary without a voter counts as available")         \
     X(NON_VOTER_EXCUSED, 0, "commits wait for a silent replica that could not take over")          \
     X(LOCKED_OUT_VOTER_OBJECTS, 0, "a voter that cannot log in keeps a stalled primary")           \

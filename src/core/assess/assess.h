@@ -12,7 +12,8 @@ enum hf_blocker {
     HF_BLOCKER_PRIMARY,  /* it runs, but is stalled or faulty */
     HF_BLOCKER_REPLICAS, /* `required` and `held` name them */
     HF_BLOCKER_FAILSAFE, /* a replica has failed, and the primary cannot change its rule */
-    HF_BLOCKER_UNUSABLE, /* the primary is full, blocked or recovering, or has lost its address */
+    HF_BLOCKER_UNUSABLE, /* the primary is full, blocked or recovering, or has lost its address or
+                            network */
 };
 
 /* What a replica is doing. */

@@ -66,6 +66,7 @@ void hf_evidence_collect(const struct hf_core *core, uint16_t i, struct hf_evide
         evidence->of[k].backlog = hf_member_backlog_ms(core, member) >= HF_BACKLOG_LONG_MS;
         evidence->of[k].rejoins = copy->stand == HF_STAND_SAFE && copy->proof != HF_PROOF_HOLDS &&
                                   !hf_member_keeps_up(core, member);
+        evidence->of[k].unusable |= primary && blame.cut_off && !HF_PLANTED(CUT_OFF_PRIMARY_SERVES);
         evidence->of[k].old_rule =
             primary &&
             core->reports[member].generation == core->state.instances[member].generation &&

@@ -295,6 +295,7 @@ static void judge_replicas(const struct hf_replication *g, struct hf_blame *blam
             (has_better_network(g, k) ||
              !has_been_silent(g, blame, k, is_unreached(g) ? UNREACHED_MS : NETWORK_MS)))
             blame->spared |= (uint8_t)(1U << k);
+        blame->cut_off |= is_last_voter(g, k) && has_better_network(g, k);
         if (has_been_silent(g, blame, k, HF_STALL_MS))
             blame->lasting |= (uint8_t)(1U << k);
     }

@@ -26,9 +26,10 @@ struct hf_blame {
     /* The primary's observations. HF_SAID_SILENT remains only for the replicas that are to blame.
      */
     uint64_t said;
-    uint8_t excused;    /* the other silent replicas */
-    uint8_t spared;     /* the silent replicas that an election may yet need */
-    uint8_t lasting;    /* the silent replicas that are not expected to return soon */
+    uint8_t excused; /* the other silent replicas */
+    uint8_t spared;  /* the silent replicas that an election may yet need */
+    bool cut_off;    /* one stays spared, and commits wait, until the primary's network returns */
+    uint8_t lasting; /* the silent replicas that are not expected to return soon */
     uint64_t review_ms; /* the verdict can change then without a report; UINT64_MAX = never */
 };
 
