@@ -19,6 +19,10 @@ static bool was_seen(const struct hf_core *core, uint16_t i)
     const struct hf_report *last = &core->reports[i];
     if (one->owner == HF_NODE_NONE || !core->state.nodes[one->owner].up)
         return false;
+    /* The cluster records a loss only if its coordinator has quorum. */
+    const struct hf_away *away = &core->away[one->owner];
+    if (away->away && away->down && !HF_PLANTED(UNRECORDED_LOSS_SERVES))
+        return false;
     bool runs = last->phase == HF_ONLINE || last->phase == HF_RECOVERING; /* it is being adopted */
     return (last->generation == one->generation && runs) || HF_PLANTED(GREEN_WITHOUT_EVIDENCE);
 }
