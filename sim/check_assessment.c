@@ -139,7 +139,7 @@ void sim_check_shared_assessment(struct sim_world *world)
     const struct hf_state *state = hf_core_state(core);
     bool watched = world->now < world->assessed_us + 2 * SIM_S;
     world->assessed_us = world->now;
-    for (uint16_t i = 0; i < state->instance_end; i++) {
+    for (uint16_t i = 0; i < SIM_INSTANCES; i++) {
         const struct hf_instance_spec *spec = &state->spec.instances[i];
         struct sim_disk *disk = &world->disk[i];
         uint8_t owner = state->instances[i].owner;

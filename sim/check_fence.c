@@ -24,7 +24,10 @@ static bool serves(const struct sim_world *world, uint8_t n, uint16_t i)
 
 static bool hangs(const struct sim_node *node, uint16_t i)
 {
-    const struct hf_lane *lane = &node->core->local[i].main;
+    const struct hf_local *local = &node->core->local[i];
+    const struct hf_lane *lane =
+        local->side.id && local->side.step == HF_STEP_ADDRESS_DOWN && local->unclean ? &local->side
+                                                                                     : &local->main;
     return lane->id && lane->step != HF_STEP_INSPECT && node->core->now_ms > lane->since_ms + 2000;
 }
 

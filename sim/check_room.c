@@ -222,6 +222,15 @@ static bool left_out(const struct hf_state *state, uint16_t i)
             instance->reason.code == HF_REASON_NO_OWNER_LEFT);
 }
 
+/* After a cold start, a node that drained itself at its shutdown gets time to resume. */
+static bool awaits_drained_node(const struct hf_core *core)
+{
+    bool drained = false;
+    for (uint8_t n = 0; n < core->state.node_end; n++)
+        drained |= core->state.nodes[n].drained;
+    return drained && core->wall_ms < core->boot_ms + core->state.spec.cluster.daemon_grace_ms;
+}
+
 /* Nothing was decided for a while, and nothing is under way. The coordinator's core, or NULL. */
 static const struct hf_core *quiet(const struct sim_world *world)
 {
@@ -236,7 +245,7 @@ static const struct hf_core *quiet(const struct sim_world *world)
     const struct hf_core *core = world->node[state->coordinator].core;
     if (!core->synced_self || core->in_flight || core->queue_count || core->sending ||
         core->state.hash != state->hash || hf_up_nodes(core) != state->members ||
-        core->now_ms < core->tilt_until_ms)
+        core->now_ms < core->tilt_until_ms || awaits_drained_node(core))
         return NULL;
     for (uint16_t i = 0; i < SIM_INSTANCES; i++) {
         const struct hf_instance_state *instance = &state->instances[i];
