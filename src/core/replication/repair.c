@@ -90,7 +90,9 @@ static bool may_stop(const struct hf_replication *g, const struct hf_blame *blam
     bool useless = is_useless(hf_replica_observed(g, i), hf_primary_observed(g));
     if (stand == HF_STAND_NAMED || stand == HF_STAND_SAFE)
         return useless && (blame->lasting >> k & 1 || HF_PLANTED(REPAIR_BLOCKS_COMMITS));
-    return stand == HF_STAND_OUT && (useless || others_meet_rule(g));
+    /* It has not replaced the silent ones by now, so commits resume only after its rebuild. */
+    bool overdue = blame->lasting && !(hf_primary_observed(g) & HF_SAID_NO_DUMP);
+    return stand == HF_STAND_OUT && (useless || overdue || others_meet_rule(g));
 }
 
 bool hf_decide_repair(const struct hf_replication *g, const struct hf_blame *blame)

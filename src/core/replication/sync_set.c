@@ -449,9 +449,12 @@ static bool decide_released(const struct set *set, unsigned k)
         hf_replication_is_durable(set->g))
         return move(set, k, HF_STAND_OUT, HF_REASON_NONE);
     bool blocked = set->alive + set->stand_ins_alive < set->needed;
-    if (!should_join(set, k))
+    /* Silent voters will not complete the release, and this replica can still acknowledge. */
+    bool broken =
+        cannot_replay(set, k) && set->blame->lasting && !HF_PLANTED(BROKEN_STAYS_RELEASED);
+    if (!broken && !should_join(set, k))
         return false;
-    if (doubt(set, k) != HF_REASON_NONE)
+    if (broken || doubt(set, k) != HF_REASON_NONE)
         return blocked && hf_replication_is_durable(set->g) &&
                move(set, k, HF_STAND_LEAVING, HF_REASON_NONE);
     return (blocked || fits_quorum(set, k)) && move(set, k, HF_STAND_ADDED, HF_REASON_NONE);
