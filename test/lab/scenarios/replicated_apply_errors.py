@@ -135,8 +135,10 @@ def _lasting_errors(orders):
 
 
 def _rebuilds(orders, node):
+    """Since the database was created. The cluster's history also has the instances of earlier scenarios."""
     records = orders.cluster.ask(node, "history", "-n", "512")["records"]
-    return sum(record["kind"] == "copy" and record["reason"]["code"] == "copy-drifted" for record in records)
+    codes = [record["reason"]["code"] for record in reversed(records) if record["kind"] == "copy"]
+    return codes[:codes.index("created")].count("copy-drifted")
 
 
 def _replicas_take_turns(orders):
