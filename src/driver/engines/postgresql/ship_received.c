@@ -76,9 +76,17 @@ static int put_missing(struct hf_ship *ship, const json_t *names, const char *hi
     return r;
 }
 
-static void touch(const struct hf_ship *ship, const char *path)
+static bool has_checked(const struct hf_ship *ship, const char *path, const char *digest)
 {
-    int fd = hf_theirs_open(ship->user, path, O_WRONLY | O_CREAT, 0600);
+    char text[128];
+    return hf_theirs_text(ship->user, path, text, sizeof(text)) >= 0 && strcmp(text, digest) == 0;
+}
+
+static void note_checked(const struct hf_ship *ship, const char *path, const char *digest)
+{
+    int fd = hf_theirs_open(ship->user, path, O_WRONLY | O_CREAT | O_TRUNC, 0600);
+    if (fd >= 0)
+        (void)!write(fd, digest, strlen(digest));
     hf_ship_close(&fd);
 }
 
@@ -110,18 +118,17 @@ int hf_postgresql_archive_received(struct hf_ship *ship)
     if (newest[0] && !ship->by_commands)
         (void)hf_theirs_text(ship->user, hf_ship_path("%s/pg_wal/%s", ship->data, newest).text,
                              history, sizeof(history));
+    struct hf_ship_path digest =
+        hf_ship_path("%s", hf_ship_digest_of(history, strlen(history)).hex);
     struct hf_ship_path checked =
-        hf_scratch_path(hf_ship_path("%s %s %s", ship->home, ship->data,
-                                     hf_ship_digest_of(history, strlen(history)).hex)
-                            .text,
-                        "received");
-    if (history[0] && hf_theirs_access(ship->user, checked.text, F_OK) < 0) {
+        hf_scratch_path(hf_ship_path("%s %s", ship->home, ship->data).text, "received");
+    if (history[0] && !has_checked(ship, checked.text, digest.text)) {
         int r = hf_ship_mounted(ship->folder, &ship->error);
         if (r == 0)
             r = put_missing(ship, names, history);
         if (r < 0)
             return r;
-        touch(ship, checked.text);
+        note_checked(ship, checked.text, digest.text);
     }
     json_auto_t *record = json_pack("{s:I}", "timeline", (json_int_t)timeline);
     return is_supplied(&engine, timeline)
