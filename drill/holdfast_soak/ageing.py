@@ -80,7 +80,9 @@ def measure(node: Node) -> dict[str, float]:
 
 
 def measure_repository(directory: Path) -> dict[str, float]:
-    listed = subprocess.run(["find", directory, "-type", "f"], capture_output=True, check=False).stdout
+    """PostgreSQL finds the next free timeline by its history files, so each promotion rightly leaves one."""
+    listed = subprocess.run(["find", directory, "-type", "f", "!", "-name", "????????.history.*"],
+                            capture_output=True, check=False).stdout
     return {"all: repository (files)": listed.count(b"\n")}
 
 
