@@ -284,9 +284,11 @@ static void judge_replicas(const struct hf_replication *g, struct hf_blame *blam
 {
     uint64_t said = hf_primary_observed(g);
     bool untested = g->replicated && said & HF_SAID_UNTESTED && !HF_PLANTED(UNTESTED_BLAMES);
+    unsigned silent = 0;
     for (unsigned k = 0; k < g->count; k++) {
         if (!(said & HF_SAID_SILENT(k)))
             continue;
+        silent |= 1U << k;
         if (untested && worth_waiting(g) >> k & 1 && !has_been_silent(g, blame, k, UNTESTED_MS)) {
             blame->excused |= (uint8_t)(1U << k);
             continue;
@@ -299,6 +301,9 @@ static void judge_replicas(const struct hf_replication *g, struct hf_blame *blam
         if (has_been_silent(g, blame, k, HF_STALL_MS))
             blame->lasting |= (uint8_t)(1U << k);
     }
+    blame->cut_off =
+        blame->cut_off &&
+        !hf_rule_is_met(hf_rule_for_commits(&g->core->state, g->leader), (uint8_t)~silent);
     blame->said = excuse(&g->core->state, g->leader, said, blame->excused);
 }
 

@@ -450,8 +450,8 @@ static bool decide_released(const struct set *set, unsigned k)
         return move(set, k, HF_STAND_OUT, HF_REASON_NONE);
     bool blocked = set->alive + set->stand_ins_alive < set->needed;
     /* Silent voters will not complete the release, and this replica can still acknowledge. */
-    bool broken =
-        cannot_replay(set, k) && set->blame->lasting && !HF_PLANTED(BROKEN_STAYS_RELEASED);
+    bool broken = cannot_replay(set, k) && set->blame->lasting & ~set->blame->spared &&
+                  !HF_PLANTED(BROKEN_STAYS_RELEASED);
     if (!broken && !should_join(set, k))
         return false;
     if (broken || doubt(set, k) != HF_REASON_NONE)
