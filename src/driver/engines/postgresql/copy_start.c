@@ -107,7 +107,8 @@ static bool wait_for_source(struct start *start, bool new_slot)
         if (answers && !awaits_promotion(start) &&
             (!new_slot || hf_source_is_readable(&start->source, false)) &&
             hf_source_slot(&start->source, new_slot)) {
-            start->data.source_skipped = hf_postgresql_promotion_lost_wal(&start->source);
+            start->data.source_skipped = start->data.relation != HF_RELATION_CONTAINED &&
+                                         hf_postgresql_promotion_lost_wal(&start->source);
             if (start->source.connection.pg)
                 return true;
         }
@@ -333,6 +334,7 @@ static bool compare(struct start *start)
     data->relation = r == 0 ? HF_RELATION_CONTAINED : HF_RELATION_DIVERGED;
     start->compared = request->copy.standby || request->copy.leads ? start->source.timeline : 0;
     if (r == 0) {
+        data->source_skipped = false;
         hf_unmanaged_clear(request);
         return true;
     }

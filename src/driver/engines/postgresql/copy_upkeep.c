@@ -18,7 +18,9 @@ static void save_progress(struct follow *f)
 {
     if (f->reply.copies.streams && f->saved != f->facts[RECEIVED]) {
         f->saved = f->facts[RECEIVED];
-        if (!f->reply.copies.unapplied && hf_postgresql_lost_received(f->request))
+        bool level =
+            f->source.serves && f->source.position && f->facts[REPLAYED] >= f->source.position;
+        if (level && hf_postgresql_lost_received(f->request))
             hf_postgresql_forget_received(f->request); /* the WAL has arrived again */
         hf_postgresql_note_received(f->request, f->timeline, f->saved);
     }
