@@ -84,7 +84,6 @@ static void announce(struct hf_web *web, const char *run)
 {
     static int before = -1;
     char path[PATH_MAX];
-    char next[PATH_MAX];
     struct hf_strbuf HF_STRBUF_CLEANUP fingerprint;
     hf_strbuf_init(&fingerprint);
     if (web->tls)
@@ -96,17 +95,16 @@ static void announce(struct hf_web *web, const char *run)
                                web->settings.port, "name", web->settings.name, "fingerprint",
                                fingerprint.data, "provisional", provisional);
     (void)snprintf(path, sizeof(path), "%s/" HF_WEB_ANNOUNCED, run);
-    (void)snprintf(next, sizeof(next), "%s/" HF_WEB_ANNOUNCED ".new", run);
-    (void)unlink(next);
-    int fd = open(next, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0644);
-    if (fd < 0 || fchmod(fd, 0644) < 0 || json_dumpfd(web->announced, fd, JSON_COMPACT) < 0 ||
-        flock(fd, LOCK_EX) < 0 || rename(next, path) < 0)
-        hf_web_log(HF_LEVEL_ERROR,
-                   "cannot write %s: %s; `holdfast web login` will not find this service", path,
-                   strerror(errno));
+    (void)unlink(path);
+    int fd = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0644);
     if (before >= 0)
         (void)close(before);
     before = fd;
+    if (fd < 0 || fchmod(fd, 0644) < 0 || json_dumpfd(web->announced, fd, JSON_COMPACT) < 0 ||
+        flock(fd, LOCK_EX) < 0)
+        hf_web_log(HF_LEVEL_ERROR,
+                   "cannot write %s: %s; `holdfast web login` will not find this service", path,
+                   strerror(errno));
 }
 
 struct tls_watch {

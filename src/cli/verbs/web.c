@@ -93,10 +93,12 @@ static json_t *announced(void)
 static json_t *announced_for_login(void)
 {
     uint64_t begin_ms = hf_monotonic_ms();
+    bool seen = false; /* the file is briefly absent while the service replaces it */
     for (;;) {
         json_t *web = announced();
+        seen |= web != NULL;
         bool ready = web && !json_is_true(json_object_get(web, "provisional"));
-        if (ready || hf_left_ms(begin_ms + (web ? HF_WEB_REPLACED_MS : START_MS)) <= 0)
+        if (ready || hf_left_ms(begin_ms + (seen ? HF_WEB_REPLACED_MS : START_MS)) <= 0)
             return web;
         json_decref(web);
         (void)poll(NULL, 0, POLL_MS);
