@@ -7,6 +7,9 @@ static const struct {
     const char *what, *why;
 } explained[] = {
     {"reason state-differs", "the end of a daemon whose state differs: a violation of I3"},
+    {"reason primary-stalled", "no instance is replicated: copies --replicated"},
+    {"reason copy-same-site", "no instance is replicated: copies --zones"},
+    {"step site", "no instance has a standby cluster: copies --standby"},
     {"reason node-no-server", "every node has every server: next_in_line in the lab"},
     {"reason node-unfit", "every node has all users and files: test_next"},
     {"reason node-disk-used", "nobody works by hand: free_disk in the lab"},
