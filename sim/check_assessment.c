@@ -80,8 +80,7 @@ static void try_advice(const struct hf_core *core, const struct hf_assessment *a
 
 /* While the primary's node is out of the cluster or the state may be old, the answer may be
  * unknown, and a deposed primary can acknowledge commits until the election has ended. So can a new
- * one whose driver has not reported the promotion, or whose node has lost the record that it may
- * serve. */
+ * one whose driver has not reported the promotion. */
 void sim_check_assessment(struct sim_world *world)
 {
     struct sim_family *family = world->family;
@@ -105,8 +104,7 @@ void sim_check_assessment(struct sim_world *world)
     }
     bool denied = a.commits == HF_COMMITS_STOPPED && a.blocker != HF_BLOCKER_NO_PRIMARY;
     bool heard = a.state && !a.evidence.unheard && !hf_member_is_down(a.state, a.leader) &&
-                 a.state->instances[a.leader].phase != HF_RECOVERING &&
-                 a.state->instances[a.leader].copy.turn != HF_TURN_PROMOTED;
+                 a.state->instances[a.leader].phase != HF_RECOVERING;
     bool wrong = committed ? denied || (heard && a.commits != HF_COMMITS_FLOW)
                            : a.commits == HF_COMMITS_FLOW;
     if (!wrong || a.commits != audit->commits)
