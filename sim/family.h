@@ -60,6 +60,7 @@ struct sim_member {
     bool log_gone;     /* its source has thrown away what it needs */
     bool no_replay;    /* it receives rows, and cannot apply them */
     bool relay_lost;   /* it has discarded acknowledged rows that it had not applied */
+    bool lost_log;     /* it has given up damaged rows, and has not received them again */
     bool incomparable; /* its driver has recorded that its rows differ from the primary's */
     bool disconnected; /* a conflict keeps it from reconnecting */
     bool relapses;     /* every copy on this disk soon has an apply error */

@@ -302,7 +302,8 @@ static uint64_t of_copy(struct sim_world *world, uint8_t n, uint16_t i)
     const struct sim_member *copy = &world->family->member[i];
     uint16_t of = 0;
     uint8_t m = sim_source_of(world, n, i, &of);
-    uint64_t vote = HF_SAID_DETACHED | (copy->no_replay ? HF_SAID_NO_REPLAY : 0);
+    uint64_t vote = HF_SAID_DETACHED | (copy->no_replay ? HF_SAID_NO_REPLAY : 0) |
+                    (copy->lost_log ? HF_SAID_LOST_LOG : 0);
     if (copy->relay_lost)
         return HF_SAID_NO_REPLAY;
     if (world->family->replicated ? !world->family->server[n][i].source

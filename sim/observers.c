@@ -82,7 +82,8 @@ uint64_t sim_observe_replicas(struct sim_world *world, uint8_t n, uint16_t i)
 }
 
 /* m is the primary's node, or HF_NODE_NONE if it does not answer. */
-static bool sees_stall(struct sim_world *world, uint8_t n, uint16_t i, uint8_t m, uint16_t primary)
+static uint64_t observe_stall(struct sim_world *world, uint8_t n, uint16_t i, uint8_t m,
+                              uint16_t primary)
 {
     struct sim_observer *observer = &world->family->server[n][i].observer;
     struct hf_stall *stall = &observer->stall;
@@ -110,7 +111,7 @@ static bool sees_stall(struct sim_world *world, uint8_t n, uint16_t i, uint8_t m
         stall->tested_ms = now_ms;
     if (!tests || !fails || !stall->testing_ms)
         stall->testing_ms = tests && fails ? now_ms : 0;
-    return hf_stall_judge(stall, now_ms) != HF_STALL_NONE;
+    return hf_stall_said(hf_stall_judge(stall, now_ms));
 }
 
 uint64_t sim_observe_primary(struct sim_world *world, uint8_t n, uint16_t i)
@@ -126,7 +127,7 @@ uint64_t sim_observe_primary(struct sim_world *world, uint8_t n, uint16_t i)
     said |= family->member[i].frozen_unseen ? HF_SAID_HANGS : 0;
     for (unsigned k = 1; source && k < family->count; k++)
         said |= k != i && k != source && family->member[k].blocked ? HF_SAID_CANNOT_REACH(k) : 0;
-    said |= source && sees_stall(world, n, i, m, of) ? HF_SAID_PRIMARY_STALLED : 0;
+    said |= source ? observe_stall(world, n, i, m, of) : 0;
     if (hf_stall_is_refused(&family->server[n][i].observer.stall, world->now / SIM_MS + 1))
         said |= HF_SAID_SESSION_REFUSED;
     return said;

@@ -227,6 +227,8 @@ static const struct directed {
     {HF_PLANT_SHARED_LOSS_PROMOTED, sim_families},
     {HF_PLANT_BROKEN_REPLICA_SWAPPED, sim_single_ack},
     {HF_PLANT_STALLED_REELECTED, sim_replicated_stories},
+    {HF_PLANT_UNREACHED_PRIMARY_REELECTED, sim_replicated_stories},
+    {HF_PLANT_DAMAGED_VOTE_PROVES, sim_replicated_stories},
     {HF_PLANT_ONE_OBSERVER_DEPOSES, sim_replicated_stories},
     {HF_PLANT_NO_BACKOFF, sim_replicated_stories},
     {HF_PLANT_LATER_PROOF_COUNTS, sim_replicated_stories},

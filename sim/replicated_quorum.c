@@ -115,6 +115,39 @@ static void snapshot_wins(struct sim_world *world, unsigned variant)
     expect_preserved(world, 1);
 }
 
+/* The only replica with the last commits finds them unreadable, and then has less than the other.
+ */
+static void damaged_replica_votes(struct sim_world *world, unsigned variant)
+{
+    struct sim_member *members = world->family->member;
+    const struct sim_log readable = members[2].log;
+    pass(world, 500);
+    lag_behind(world, variant);
+    sim_power_off(world, 0);
+    members[2].log = readable;
+    members[2].lost_log = members[2].restored = world->family->damaged = true;
+    members[3].cut = false;
+    expect(world, serves_after(world, 15000) == 3, "the other replica is elected");
+    members[2].lost_log = false;
+    sim_power_on(world, 0);
+    pass(world, 20000);
+    expect_preserved(world, 1);
+}
+
+/* The primary has rows that it could not send, and the restarted replica gives no proof. */
+static void blocked_port_meets_restart(struct sim_world *world, unsigned variant)
+{
+    world->family->member[1].blocked = true;
+    pass(world, 200 * variant);
+    sim_power_off(world, (uint8_t)(1 + variant % 2));
+    pass(world, 1000);
+    sim_power_on(world, (uint8_t)(1 + variant % 2));
+    expect(world, serves_after(world, 15000) != 1, "a replica that clients can reach takes over");
+    world->family->member[1].blocked = false;
+    pass(world, 20000);
+    expect_preserved(world, 1);
+}
+
 /* The second failover is proved, so the rows that only its primary has are rewound. */
 static void proved_after_unproved(struct sim_world *world, unsigned variant)
 {
@@ -322,6 +355,8 @@ const struct sim_story sim_quorum_stories[] = {
     {"two nodes fail in turn", nodes_fail_one_after_the_other, {QUORUM, .nodes = 5}},
     {"the majority is lost", majority_is_lost, {QUORUM, .nodes = 3}},
     {"a snapshot wins", snapshot_wins, {QUORUM, .nodes = 3}},
+    {"a replica with damaged log votes", damaged_replica_votes, {QUORUM, .nodes = 3}},
+    {"a blocked port meets a restart", blocked_port_meets_restart, {QUORUM, .nodes = 3}},
     {"a proved election follows an unproved one", proved_after_unproved, {QUORUM, .nodes = 3}},
     {"a member is promoted by hand", promoted_by_hand, {QUORUM, .nodes = 3}},
     {"a failover is forced", failover_is_forced, {QUORUM, .nodes = 3}},

@@ -75,14 +75,16 @@ static bool adopt(const struct hf_replication *g)
 struct ballot {
     const struct hf_replication *g;
     struct hf_commit_rule rule;
-    uint8_t running, detached, restarted; /* sets; restarted members are also detached */
-    uint8_t stuck; /* detached members that cannot apply their log: they vote, but cannot win */
+    uint8_t running, detached; /* sets */
+    uint8_t doubted; /* detached members that may have lost log, as by a restore from a snapshot */
+    uint8_t stuck;   /* detached members that cannot apply their log: they vote, but cannot win */
     uint8_t conflicting, applying; /* HF_SAID_CONFLICT and HF_SAID_APPLYING */
     uint8_t unreached;             /* another replica could not connect to these */
     uint8_t untrusted;             /* clients would reject their certificates */
     uint8_t spares; /* detached members without a vote, which have all the log of the voters */
     uint64_t position[HF_MEMBERS_MAX], furthest;
     bool straggles, starting, absent; /* of the voters that have not detached */
+    bool primary_unreached;           /* a voter could not connect to the former primary */
 };
 
 static void read_report(struct ballot *ballot, unsigned k)
@@ -119,8 +121,11 @@ static void count_vote(struct ballot *ballot, unsigned k, bool excluded)
     }
     ballot->detached |= (uint8_t)(1U << k);
     read_report(ballot, k);
-    if (one->copy.proof != HF_PROOF_HOLDS && !HF_PLANTED(RESTARTED_TRUSTED))
-        ballot->restarted |= (uint8_t)(1U << k);
+    uint64_t said = hf_replica_observed(g, i);
+    ballot->primary_unreached |= (said & HF_SAID_PRIMARY_UNREACHED) != 0;
+    if ((one->copy.proof != HF_PROOF_HOLDS && !HF_PLANTED(RESTARTED_TRUSTED)) ||
+        (said & HF_SAID_LOST_LOG && !HF_PLANTED(DAMAGED_VOTE_PROVES)))
+        ballot->doubted |= (uint8_t)(1U << k);
     if (ballot->position[k] > ballot->furthest)
         ballot->furthest = ballot->position[k];
 }
@@ -148,7 +153,7 @@ static bool is_proved(const struct ballot *ballot)
         !(ballot->detached >> g->root->lead & 1))
         return false;
     for (unsigned k = 1; k < ballot->g->count; k++) {
-        if (ballot->restarted >> k & 1 && !is_enough(ballot, ballot->detached & ~(1U << k)))
+        if (ballot->doubted >> k & 1 && !is_enough(ballot, ballot->detached & ~(1U << k)))
             return false;
     }
     return true;
@@ -173,26 +178,11 @@ static bool excludes_primary(const struct ballot *ballot)
            !hf_replication_elapsed(g, g->lead->copy.since_ms, others_will_do ? SLOW_MS : ABSENT_MS);
 }
 
-static void count_votes(struct ballot *ballot)
-{
-    const struct hf_replication *g = ballot->g;
-    unsigned voters = 0, lead = g->root->lead;
-    for (unsigned k = 1; k < g->count; k++) {
-        if (state_of(g, g->members[k])->wanted &&
-            (ballot->rule.members >> k & 1 || HF_PLANTED(ANY_MEMBER_ELECTED)))
-            voters |= 1U << k;
-        if (voters >> k & 1 && k != lead)
-            count_vote(ballot, k, false);
-    }
-    if (voters >> lead & 1)
-        count_vote(ballot, lead, excludes_primary(ballot));
-}
-
 static bool has_every_commit(const struct ballot *ballot, unsigned k)
 {
     bool awaited_by_all = !ballot->g->root->slack || HF_PLANTED(LAGGING_STAYS_SAFE);
     return ballot->detached >> k & 1 && (ballot->position[k] == ballot->furthest ||
-                                         (awaited_by_all && !(ballot->restarted >> k & 1)));
+                                         (awaited_by_all && !(ballot->doubted >> k & 1)));
 }
 
 /* The members that may win, including those with a conflict. */
@@ -212,6 +202,35 @@ static unsigned candidates_of(const struct ballot *ballot)
 static bool has_only_conflicts(const struct ballot *ballot)
 {
     return ballot->conflicting && !(candidates_of(ballot) & ~ballot->conflicting);
+}
+
+/* A primary that was deposed because of its port could not serve, and the replicas could not fetch
+ * its further log. If it alone could win, it counts as lost, and the election is unproved. */
+static bool does_without_primary(const struct ballot *others, const struct ballot *all)
+{
+    return others->primary_unreached && was_deposed_running(others->g) &&
+           is_enough(others, others->detached) &&
+           candidates_of(others) & ~others->conflicting & ~others->unreached &&
+           candidates_of(all) == 1U << all->g->root->lead &&
+           !HF_PLANTED(UNREACHED_PRIMARY_REELECTED);
+}
+
+static void count_votes(struct ballot *ballot)
+{
+    const struct hf_replication *g = ballot->g;
+    unsigned voters = 0, lead = g->root->lead;
+    for (unsigned k = 1; k < g->count; k++) {
+        if (state_of(g, g->members[k])->wanted &&
+            (ballot->rule.members >> k & 1 || HF_PLANTED(ANY_MEMBER_ELECTED)))
+            voters |= 1U << k;
+        if (voters >> k & 1 && k != lead)
+            count_vote(ballot, k, false);
+    }
+    const struct ballot others = *ballot;
+    if (voters >> lead & 1)
+        count_vote(ballot, lead, excludes_primary(ballot));
+    if (does_without_primary(&others, ballot))
+        *ballot = others;
 }
 
 /* Positions are comparable only if the member has followed the latest primary. */

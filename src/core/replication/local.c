@@ -88,7 +88,7 @@ static uint64_t kept_for_election(const struct hf_core *core, uint16_t i)
     const struct hf_local_copy *copy = &core->local[i].copy;
     bool votes = copy->role == HF_COPY_FOLLOWS && hf_copy_is_vacant(&core->state, i) &&
                  hf_copy_leader(&core->state, i) != i;
-    return votes ? copy->said & HF_SAID_CANNOT_REACH_ANY : 0;
+    return votes ? copy->said & (HF_SAID_CANNOT_REACH_ANY | HF_SAID_PRIMARY_UNREACHED) : 0;
 }
 
 struct hf_copy_step hf_local_copy_step(struct hf_core *core, uint16_t i, enum hf_step step)

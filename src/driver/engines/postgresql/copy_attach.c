@@ -218,7 +218,8 @@ static bool advance(struct retarget *r)
         return (final && can_follow(r) && attach(r)) || r->reply->copies.said;
     if (hf_postgresql_has_file(&r->request->engine, HF_WAL_DAMAGED_FILE))
         return report(r, HF_SAID_NO_REPLAY, HF_WAL_DAMAGED_TEXT);
-    return final && report(r, HF_SAID_DETACHED, "");
+    uint64_t lost = final && hf_postgresql_lost_received(r->request) ? HF_SAID_LOST_LOG : 0;
+    return final && report(r, HF_SAID_DETACHED | lost, "");
 }
 
 bool hf_postgresql_retarget(const struct hf_driver_request *request, struct hf_driver_reply *reply,

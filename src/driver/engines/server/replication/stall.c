@@ -111,6 +111,12 @@ enum hf_stall_cause hf_stall_judge(struct hf_stall *stall, uint64_t now_ms)
     return cause;
 }
 
+uint64_t hf_stall_said(enum hf_stall_cause cause)
+{
+    return (cause != HF_STALL_NONE ? HF_SAID_PRIMARY_STALLED : 0) |
+           (cause == HF_STALL_PORT ? HF_SAID_PRIMARY_UNREACHED : 0);
+}
+
 bool hf_stall_is_unreached(const struct hf_stall *stall, uint64_t now_ms)
 {
     return lasted(stall->unreached_ms, later(stall->commit_ms, stall->paused_ms), now_ms,
