@@ -80,7 +80,8 @@ static void try_advice(const struct hf_core *core, const struct hf_assessment *a
 
 /* While the primary's node is out of the cluster or the state may be old, the answer may be
  * unknown, and a deposed primary can acknowledge commits until the election has ended. So can a new
- * one whose driver has not reported the promotion. */
+ * one whose driver has not reported the promotion. If the state lacks the end of a promotion, the
+ * answer may be unknown too, but not "stopped". */
 void sim_check_assessment(struct sim_world *world)
 {
     struct sim_family *family = world->family;
@@ -105,7 +106,9 @@ void sim_check_assessment(struct sim_world *world)
     bool denied = a.commits == HF_COMMITS_STOPPED && a.blocker != HF_BLOCKER_NO_PRIMARY;
     bool heard = a.state && !a.evidence.unheard && !hf_member_is_down(a.state, a.leader) &&
                  a.state->instances[a.leader].phase != HF_RECOVERING;
-    bool wrong = committed ? denied || (heard && a.commits != HF_COMMITS_FLOW)
+    bool unsure = heard && a.commits == HF_COMMITS_UNKNOWN &&
+                  a.state->instances[a.leader].copy.turn == HF_TURN_PROMOTED;
+    bool wrong = committed ? denied || (heard && !unsure && a.commits != HF_COMMITS_FLOW)
                            : a.commits == HF_COMMITS_FLOW;
     if (!wrong || a.commits != audit->commits)
         audit->agreed_us = world->now;

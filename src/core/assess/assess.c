@@ -400,7 +400,8 @@ struct hf_assessment hf_assess(const struct hf_state *state, uint16_t i,
     if (evidence->outdated)
         a.commits = HF_COMMITS_UNKNOWN;
     else if (a.blocker != HF_BLOCKER_NONE)
-        a.commits = evidence->unheard ? HF_COMMITS_UNKNOWN : HF_COMMITS_STOPPED;
+        a.commits =
+            evidence->unheard || evidence->may_serve ? HF_COMMITS_UNKNOWN : HF_COMMITS_STOPPED;
     else if ((!evidence->paused && evidence->of[a.lead].seen) ||
              commits_by_replicas(&a) == HF_COMMITS_FLOW)
         a.commits = HF_COMMITS_FLOW;

@@ -52,6 +52,15 @@ static uint64_t unheard_nodes(const struct hf_replication *g)
     return nodes & core->quorum.nodes & ~core->membership.members;
 }
 
+/* The decision that lets a promoted member serve is not synced, so a restart of its daemon can lose
+ * it. The cluster repeats it at once if it can. */
+static bool may_serve_unrecorded(const struct hf_replication *g)
+{
+    return g->lead->copy.turn == HF_TURN_PROMOTED && g->lead->phase == HF_ONLINE &&
+           g->lead->since_ms > g->lead->copy.since_ms && !hf_replication_is_durable(g) &&
+           !HF_PLANTED(LOST_PROMOTION_DENIED);
+}
+
 void hf_evidence_collect(const struct hf_core *core, uint16_t i, struct hf_evidence *evidence)
 {
     const struct hf_replication g = hf_replication_of((struct hf_core *)core, i, NULL);
@@ -86,6 +95,7 @@ void hf_evidence_collect(const struct hf_core *core, uint16_t i, struct hf_evide
         evidence->wall_ms -= (uint64_t)core->clock_lead_ms;
     evidence->tiebreak = hf_tiebreak_is_pending(core);
     evidence->unheard = unheard_nodes(&g);
+    evidence->may_serve = may_serve_unrecorded(&g);
     evidence->paused = hf_core_awaits_ms(core, g.lead->owner) != 0;
     evidence->recording = hf_can_be_durable(core) && !hf_is_durable(core, g.root->order);
     evidence->unrecorded = g.count > 1 && (hf_is_unrecorded(core) || awaits_journal(&g));

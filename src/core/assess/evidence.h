@@ -39,6 +39,7 @@ struct hf_evidence {
     uint8_t excused; /* set of silent replicas, while the primary does not pass its own test */
     bool paused;     /* the leader's node is silent, and its failover delay has not expired */
     bool outdated;   /* the caller sets this: its node was paused, and may have missed decisions */
+    bool may_serve;  /* the leader may have been promoted, although the state lacks that record */
     bool futile;     /* a failover would not end the stall that the voters report */
     bool tiebreak;   /* this node may be about to earn the right to record decisions alone */
     bool recording;  /* too few nodes have written the group's latest decision so far */
