@@ -111,7 +111,7 @@ static uint64_t observe_stall(struct sim_world *world, uint8_t n, uint16_t i, ui
         stall->tested_ms = now_ms;
     if (!tests || !fails || !stall->testing_ms)
         stall->testing_ms = tests && fails ? now_ms : 0;
-    return hf_stall_said(hf_stall_judge(stall, now_ms));
+    return hf_stall_said(hf_stall_judge(stall, now_ms), false);
 }
 
 uint64_t sim_observe_primary(struct sim_world *world, uint8_t n, uint16_t i)

@@ -134,8 +134,8 @@ enum hf_copy_data {
 /* It cannot reconnect although the primary answers, so it acknowledges no commit. */
 #define HF_SAID_CANNOT_RECEIVE HF_SAID_NEAR(3)
 /* These two are about a replica too. */
-/* With HF_SAID_PRIMARY_STALLED: the cause is the primary's port. The core keeps this through an
- * election. */
+/* With HF_SAID_PRIMARY_STALLED: no connection reaches the primary's port. The core keeps this
+ * through an election. */
 #define HF_SAID_PRIMARY_UNREACHED HF_SAID_NEAR(4)
 /* With HF_SAID_DETACHED: it has given up damaged log, so it may have acknowledged more than its
  * position. */

@@ -103,6 +103,9 @@ struct hf_copy_step hf_local_copy_step(struct hf_core *core, uint16_t i, enum hf
     if (step == HF_STEP_ADDRESS_UP)
         local->copy.addressed = ret.role;
     if (step == HF_STEP_ENGINE_START) {
+        /* A primary's bits would have other meanings in a replica's report. */
+        if (local->copy.role == HF_COPY_PRIMARY)
+            say(local, local->copy.said & HF_SAID_HAS_SLOTS);
         local->copy.role = ret.role;
         local->copy.archives = false;
         local->copy.backlog_ms = 0;

@@ -23,7 +23,7 @@ struct hf_contacts {
 struct hf_exchange {
     struct hf_channel channel;
     bool pending;
-    unsigned timeouts;      /* since the last answer */
+    unsigned timeouts;      /* attempts that connected in vain since the last answer */
     uint64_t began_ms;      /* the latest attempt */
     uint64_t answered_ms;   /* the latest answer, which may be a rejection */
     uint64_t unanswered_ms; /* the first attempt since then; 0 = none */

@@ -127,7 +127,7 @@ static void observe_primary(struct observer *o)
                                    before(o, o->port.answered_ms + HF_CONTACT_MS));
     o->said = (answers ? HF_SAID_PRIMARY_ANSWERS : 0) |
               (hf_stall_is_refused(&o->stall, contacts->now_ms) ? HF_SAID_SESSION_REFUSED : 0) |
-              hf_stall_said(o->cause);
+              hf_stall_said(o->cause, o->port.timeouts > 0);
 }
 
 void hf_observer_note_replica(bool attached, uint64_t commits)

@@ -111,10 +111,10 @@ enum hf_stall_cause hf_stall_judge(struct hf_stall *stall, uint64_t now_ms)
     return cause;
 }
 
-uint64_t hf_stall_said(enum hf_stall_cause cause)
+uint64_t hf_stall_said(enum hf_stall_cause cause, bool connects)
 {
     return (cause != HF_STALL_NONE ? HF_SAID_PRIMARY_STALLED : 0) |
-           (cause == HF_STALL_PORT ? HF_SAID_PRIMARY_UNREACHED : 0);
+           (cause == HF_STALL_PORT && !connects ? HF_SAID_PRIMARY_UNREACHED : 0);
 }
 
 bool hf_stall_is_unreached(const struct hf_stall *stall, uint64_t now_ms)

@@ -63,8 +63,9 @@ bool hf_stall_is_suspected(const struct hf_stall *stall, uint64_t now_ms);
 /* Call several times a second. A longer interval counts as a pause of this node. */
 enum hf_stall_cause hf_stall_judge(struct hf_stall *stall, uint64_t now_ms);
 
-/* The HF_SAID_* bits that report a verdict. */
-uint64_t hf_stall_said(enum hf_stall_cause cause);
+/* The HF_SAID_* bits that report a verdict. `connects` means that the primary's host has accepted
+ * a connection since the last answer: the server hangs, and a restart will cure that. */
+uint64_t hf_stall_said(enum hf_stall_cause cause, bool connects);
 
 /* Whether HF_STALL_PORT holds, whatever the state of this node's own server and disk. That is
  * enough for status, but not for a failover. Call after hf_stall_judge. */

@@ -502,6 +502,7 @@ static void members_observe_each_other(void **unused)
     pid_t postmaster = hf_postgresql_find_pid(&members[A].engine, members[A].instance);
     assert_true(postmaster > 0 && kill(postmaster, SIGSTOP) == 0);
     expect_said(B, HF_SAID_PRIMARY_STALLED);
+    assert_false(last.copies.said & HF_SAID_PRIMARY_UNREACHED);
     /* Either the replica's check of the port or the primary's own report comes first. */
     if (!strstr(last.text, "new connections") && !strstr(last.text, "suspended"))
         fail_msg("unexpected cause of the stall: %s", last.text);
