@@ -198,6 +198,24 @@ static void outage_precedes_failed_restart(struct sim_world *world, unsigned var
     primary->start_fault = SIM_STARTS;
 }
 
+/* The firewall drops only incoming packets, so the primary can still send its waiting commits. */
+static void outage_precedes_stray_commit(struct sim_world *world, unsigned variant)
+{
+    struct sim_member *members = world->family->member;
+    stall(world, 1, false, true);
+    if (variant % 2)
+        sim_power_off(world, 2);
+    pass(world, 500);
+    if (variant % 2)
+        sim_power_on(world, 2);
+    pass(world, 2500);
+    members[2].log = members[3].log = members[1].log;
+    const struct hf_takeover *takeover = &member(world, serves_after(world, 15000))->takeover;
+    expect(world, takeover->online_ms - takeover->noticed_ms >= 3000 + HF_STALL_MS,
+           "the outage counts from the primary's last answer");
+    stall(world, 1, false, false);
+}
+
 /* The restarted replica might have been restored, so the election needs the primary's vote. */
 static void stall_meets_restart(struct sim_world *world, unsigned variant)
 {
@@ -484,6 +502,7 @@ const struct sim_story sim_partial_stories[] = {
     {"the last replica cannot replay: all", last_replica_cannot_replay, {TRIO, .required = 1}},
     {"an outage precedes a forced failover", outage_precedes_forced_failover, {QUORUM}},
     {"an outage precedes a failed restart", outage_precedes_failed_restart, {QUORUM}},
+    {"an outage precedes a stray commit", outage_precedes_stray_commit, {QUORUM}},
     {"a stall meets a restart", stall_meets_restart, {QUORUM}},
     {0},
 };

@@ -49,11 +49,23 @@ static uint32_t silence_ms(const struct hf_replication *g)
         if (!hf_member_votes(g, i) || !hf_member_runs(g->core, i))
             continue;
         uint32_t silent_ms = hf_member_report(g->core, i)->silent_ms;
+        if (!silent_ms && !(hf_replica_observed(g, i) & HF_SAID_PRIMARY_ANSWERS))
+            continue;  /* it has had no contact since its start */
         if (silent_ms) /* the next answer would have caused another report */
             silent_ms += (uint32_t)(g->core->now_ms - g->core->gave_way[i].reported_ms);
         shortest = silent_ms < shortest ? silent_ms : shortest;
     }
     return shortest == UINT32_MAX ? 0 : shortest;
+}
+
+/* A primary that receives nothing can still send a commit, from which the replicas count again. A
+ * much longer silence has another cause. */
+static uint64_t stall_age_ms(const struct hf_replication *g, const struct hf_blame *blame)
+{
+    uint64_t silent_ms = HF_PLANTED(STRAY_COMMIT_DATES_STALL) ? 0 : silence_ms(g);
+    return silent_ms > blame->stalled_ms && silent_ms < blame->stalled_ms + HF_STALL_MS
+               ? silent_ms
+               : blame->stalled_ms;
 }
 
 /* The outage is reckoned from this time less Corosync's timeouts. With one-way packet loss,
@@ -146,7 +158,7 @@ bool hf_decide_vacancy(const struct hf_replication *g, const struct hf_blame *bl
     }
     if (code == HF_REASON_NONE && blame->primary == HF_BLAME_FAILED) {
         code = HF_REASON_PRIMARY_STALLED;
-        noticed_ms -= blame->stalled_ms;
+        noticed_ms -= stall_age_ms(g, blame);
     }
     if (code != HF_REASON_NONE && was_shut_down(g))
         code = HF_REASON_PRIMARY_SHUT_DOWN;
