@@ -123,6 +123,17 @@ static bool starts(const struct hf_assessment *a, unsigned k)
                one->since_ms + (one->copy.made || deposed ? CONNECT_MS : PREPARE_MS);
 }
 
+/* A new primary calls no replica silent until that has had time to connect. One that did not vote
+ * may have failed long before. */
+static bool has_yet_to_attach(const struct hf_assessment *a, unsigned k)
+{
+    uint64_t said = a->evidence.of[a->lead].said;
+    return hf_copy_is_replicated(a->state, a->leader) && is_new(a, a->lead) &&
+           a->evidence.wall_ms >= state_of(a, a->lead)->since_ms + HF_SILENT_MS &&
+           state_of(a, k)->copy.stand == HF_STAND_NAMED && said &&
+           !(said & (HF_SAID_ATTACHED(k) | HF_SAID_NEAR(k)));
+}
+
 static enum hf_activity activity_of(const struct hf_assessment *a, unsigned k)
 {
     const struct hf_member_evidence *own = &a->evidence.of[k];
@@ -143,7 +154,7 @@ static enum hf_activity activity_of(const struct hf_assessment *a, unsigned k)
         !is_new(a, a->lead) && !(said & (HF_SAID_NEAR(k) | HF_SAID_SILENT(k))))
         return HF_ACTIVITY_CATCHES_UP;
     if (!(said & HF_SAID_SILENT(k)))
-        return HF_ACTIVITY_RESPONDS;
+        return has_yet_to_attach(a, k) ? HF_ACTIVITY_STARTS : HF_ACTIVITY_RESPONDS;
     bool repaired = own->said & NEEDS_REPAIR && !hf_in_maintenance(a->state, a->leader);
     return repaired || starts(a, k) ? HF_ACTIVITY_STARTS : HF_ACTIVITY_SILENT;
 }

@@ -30,6 +30,33 @@ static void a_silent_port_counts_only_without_clients(void **unused)
     notes[DB3] = NULL;
 }
 
+static void report_primary(json_t *figures, uint64_t said)
+{
+    report_figure(figures, DB3, "said", (json_int_t)said);
+    json_object_set_new(json_object_get(figures, "orders@db3"), "role",
+                        json_integer(HF_COPY_PRIMARY));
+}
+
+static void a_new_primary_without_a_replica_is_not_available(void **unused)
+{
+    json_auto_t *figures = json_object();
+    (void)unused;
+    use_quorum_commit();
+    decide(DB1, HF_COPY_VACATE, HF_REASON_PRIMARY_STALLED, 0);
+    enter(DB1, HF_STOPPING);
+    decide(DB3, HF_COPY_PROMOTE, HF_REASON_PROMOTED, 0);
+    enter(DB3, HF_ONLINE);
+    assert_int_equal(state->instances[slot(DB2)].copy.stand, HF_STAND_NAMED);
+    input.wall_ms += 1000;
+    report_primary(figures, HF_SAID_IN_FORCE);
+    const struct hf_assessment alone = hf_status_assess(&input, ORDERS);
+    assert_int_equal(alone.commits, HF_COMMITS_STOPPED);
+    assert_true(hf_advise(&alone).waits);
+    report_primary(figures, HF_SAID_IN_FORCE | HF_SAID_ATTACHED(2));
+    assert_int_equal(hf_status_assess(&input, ORDERS).commits, HF_COMMITS_FLOW);
+    input.figures = NULL;
+}
+
 static void a_crash_loop_does_not_suggest_erasing_a_voter(void **unused)
 {
     json_auto_t *figures = json_object();
@@ -443,6 +470,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         TEST(a_silent_port_counts_only_without_clients),
+        TEST(a_new_primary_without_a_replica_is_not_available),
         TEST(a_crash_loop_does_not_suggest_erasing_a_voter),
         TEST(only_the_first_copy_is_expected),
         TEST(a_failover_needs_an_election),
