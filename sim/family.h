@@ -53,6 +53,7 @@ struct sim_member {
     bool blocked_unseen; /* its own test of that port passes all the same */
     bool hung;           /* its log writes hang, and no local check notices */
     bool locked_out;     /* the primary refuses all sessions of this replica */
+    bool no_session;     /* only the session of this replica's observer */
     bool refuses;        /* the sessions of its replicas' observers */
     bool slow;           /* it gets rows seldom */
     uint8_t skipped;     /* rounds in a row in which it received nothing by chance */

@@ -95,7 +95,8 @@ static uint64_t observe_stall(struct sim_world *world, uint8_t n, uint16_t i, ui
     observer->has_polled = true;
     observer->rows = rows;
     bool refused = m != HF_NODE_NONE &&
-                   (world->family->member[primary].refuses || world->family->member[i].locked_out);
+                   (world->family->member[primary].refuses || world->family->member[i].locked_out ||
+                    world->family->member[i].no_session);
     if (!refused || !stall->refused_ms)
         stall->refused_ms = refused ? now_ms : 0;
     if (m != HF_NODE_NONE && !refused) {
@@ -128,7 +129,6 @@ uint64_t sim_observe_primary(struct sim_world *world, uint8_t n, uint16_t i)
     for (unsigned k = 1; source && k < family->count; k++)
         said |= k != i && k != source && family->member[k].blocked ? HF_SAID_CANNOT_REACH(k) : 0;
     said |= source ? observe_stall(world, n, i, m, of) : 0;
-    if (hf_stall_is_refused(&family->server[n][i].observer.stall, world->now / SIM_MS + 1))
-        said |= HF_SAID_SESSION_REFUSED;
-    return said;
+    return said |
+           hf_stall_said_refused(&family->server[n][i].observer.stall, world->now / SIM_MS + 1);
 }

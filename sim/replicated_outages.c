@@ -245,6 +245,20 @@ static void one_voter_is_locked_out(struct sim_world *world, unsigned variant)
     world->family->member[1].hung = world->family->member[3].locked_out = false;
 }
 
+/* That voter replicates, but cannot see what the primary waits for. While it gets commits, it
+ * outweighs another one that has lost its connection. */
+static void one_voter_has_no_session(struct sim_world *world, unsigned variant)
+{
+    struct sim_member *members = world->family->member;
+    members[3].no_session = members[2].cut = true;
+    expect_no_pause(world, 12000 + 500 * variant);
+    members[2].cut = false;
+    expect(world, serves_after(world, 20000) == 1, "the primary stays");
+    members[1].hung = true;
+    expect(world, serves_after(world, 9000) != 1, "the primary is replaced");
+    members[1].hung = members[3].no_session = false;
+}
+
 #define TRIO .nodes = 3, .members = 3, .preferred = 2, .holder = 1, .required = 1
 #define FIVE .nodes = 5, .members = 3, .preferred = 1, .holder = 1, .asynchronous = 3
 #define DUO .nodes = 3, .members = 2, .preferred = 1, .holder = 1
@@ -286,6 +300,7 @@ const struct sim_story sim_outage_stories[] = {
      {TRIO, .quorum = true}},
     {"an unobserved disk hangs", unobserved_disk_hangs, {TRIO, .quorum = true}},
     {"one voter is locked out", one_voter_is_locked_out, {TRIO, .quorum = true}},
+    {"one voter has no session", one_voter_has_no_session, {TRIO, .quorum = true}},
     {"the network fails during a build", network_fails_during_a_build, {TRIO, .quorum = true}},
     {"a replica without a vote falls silent", non_voter_falls_silent, {DUO}},
     {0},

@@ -133,13 +133,15 @@ enum hf_copy_data {
 #define HF_SAID_RELAPSED HF_SAID_NEAR(2)
 /* It cannot reconnect although the primary answers, so it acknowledges no commit. */
 #define HF_SAID_CANNOT_RECEIVE HF_SAID_NEAR(3)
-/* These two are about a replica too. */
+/* These three are about a replica too. */
 /* With HF_SAID_PRIMARY_STALLED: no connection reaches the primary's port. The core keeps this
  * through an election. */
 #define HF_SAID_PRIMARY_UNREACHED HF_SAID_NEAR(4)
 /* With HF_SAID_DETACHED: it has given up damaged log, so it may have acknowledged more than its
  * position. */
 #define HF_SAID_LOST_LOG HF_SAID_NEAR(5)
+/* With HF_SAID_SESSION_REFUSED: no commit has arrived for HF_STALL_MS either. */
+#define HF_SAID_NO_COMMITS HF_SAID_NEAR(6)
 #define HF_SAID_OF_DRIFT                                                                           \
     (HF_SAID_DRIFTED | HF_SAID_NO_SPACE | HF_SAID_RELAPSED | HF_SAID_CANNOT_RECEIVE)
 _Static_assert(HF_MEMBERS_MAX <= 8, "a set of members is one byte");

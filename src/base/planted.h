@@ -92,6 +92,7 @@
     X(DAMAGED_VOTE_PROVES, 0, "the vote of a replica that has lost log proves an election")        \
     X(LOST_PROMOTION_DENIED, 0, "a primary that has lost its last record counts as stopped")       \
     X(STRAY_COMMIT_DATES_STALL, 0, "an outage counts from a commit that was never acknowledged")   \
+    X(IDLE_VOTER_OBJECTS, 0, "a voter without a session or commits prevents a failover")           \
     X(SHUT_DOWN_AWAITED, 0, "a promotion waits for a node that has stopped its member and daemon") \
     X(OBSERVER_RESTARTS, 0, "each decision makes a primary forget which replicas are silent")      \
     X(UNTESTED_BLAMES, 0,                                                                          \

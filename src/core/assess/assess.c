@@ -280,7 +280,7 @@ static void assess_stall(struct hf_assessment *a)
              stalls = own->said & HF_SAID_PRIMARY_STALLED;
         if (k == a->lead || !own->runs || (!answers && may_commit_unseen(a)))
             continue;
-        if (votes && answers && !stalls)
+        if (votes && answers && !stalls && !(own->said & HF_SAID_NO_COMMITS))
             return;
         bool credible = votes || answers || a->evidence.excused >> k & 1;
         witness = stalls && credible ? a->members[k] : witness;

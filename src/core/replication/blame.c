@@ -81,7 +81,8 @@ static bool has_been_silent(const struct hf_replication *g, struct hf_blame *bla
 /* A voter that gets neither commits nor a session knows nothing in the primary's favour. */
 static bool abstains(uint64_t said)
 {
-    return said & HF_SAID_SESSION_REFUSED && !(said & HF_SAID_PRIMARY_ANSWERS) &&
+    bool idle = said & HF_SAID_NO_COMMITS && !HF_PLANTED(IDLE_VOTER_OBJECTS);
+    return said & HF_SAID_SESSION_REFUSED && (idle || !(said & HF_SAID_PRIMARY_ANSWERS)) &&
            !HF_PLANTED(LOCKED_OUT_VOTER_OBJECTS);
 }
 

@@ -126,7 +126,7 @@ static void observe_primary(struct observer *o)
     bool answers = o->attached && (before(o, o->session.exchange.answered_ms + HF_CONTACT_MS) ||
                                    before(o, o->port.answered_ms + HF_CONTACT_MS));
     o->said = (answers ? HF_SAID_PRIMARY_ANSWERS : 0) |
-              (hf_stall_is_refused(&o->stall, contacts->now_ms) ? HF_SAID_SESSION_REFUSED : 0) |
+              hf_stall_said_refused(&o->stall, contacts->now_ms) |
               hf_stall_said(o->cause, o->port.timeouts > 0);
 }
 

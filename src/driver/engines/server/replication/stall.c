@@ -123,10 +123,13 @@ bool hf_stall_is_unreached(const struct hf_stall *stall, uint64_t now_ms)
                   HF_STALL_MS);
 }
 
-bool hf_stall_is_refused(const struct hf_stall *stall, uint64_t now_ms)
+uint64_t hf_stall_said_refused(const struct hf_stall *stall, uint64_t now_ms)
 {
-    return lasted(stall->refused_ms, 0, now_ms, SUSPECT_MS) &&
-           now_ms >= stall->excused_ms + HF_STALL_MS && now_ms < stall->tested_ms + TEST_VALID_MS;
+    if (!lasted(stall->refused_ms, 0, now_ms, SUSPECT_MS) ||
+        now_ms < stall->excused_ms + HF_STALL_MS || now_ms >= stall->tested_ms + TEST_VALID_MS)
+        return 0;
+    bool idle = lasted(stall->refused_ms, stall->commit_ms, now_ms, HF_STALL_MS);
+    return HF_SAID_SESSION_REFUSED | (idle ? HF_SAID_NO_COMMITS : 0);
 }
 
 const char *hf_stall_text(enum hf_stall_cause cause)

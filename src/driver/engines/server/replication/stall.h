@@ -71,8 +71,8 @@ uint64_t hf_stall_said(enum hf_stall_cause cause, bool connects);
  * enough for status, but not for a failover. Call after hf_stall_judge. */
 bool hf_stall_is_unreached(const struct hf_stall *stall, uint64_t now_ms);
 
-/* Whether HF_SAID_SESSION_REFUSED holds. Call after hf_stall_judge. */
-bool hf_stall_is_refused(const struct hf_stall *stall, uint64_t now_ms);
+/* HF_SAID_SESSION_REFUSED and HF_SAID_NO_COMMITS, if they hold. Call after hf_stall_judge. */
+uint64_t hf_stall_said_refused(const struct hf_stall *stall, uint64_t now_ms);
 
 const char *hf_stall_text(enum hf_stall_cause cause);
 
