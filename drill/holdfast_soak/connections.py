@@ -35,6 +35,12 @@ def of_replica_status(row: dict[str, object]) -> tuple[str, str]:
                             else "verify-ca" if values["SSL_Verify_Server_Cert"] != "Yes" else VERIFIED)
 
 
+def can_connect(row: dict[str, object]) -> bool:
+    """A replica that only applies its relay log has to name a host, but has no login and no receiver."""
+    return any(row.get(f"{source}_User") or row.get(f"{replica}_IO_Running", "No") != "No"
+               for source, replica in (("Master", "Slave"), ("Source", "Replica")))
+
+
 class Connections:
     def __init__(self, cluster: SoakCluster, history: History, note: Callable[[str], None]) -> None:
         self.cluster, self.history, self.note = cluster, history, note
@@ -65,7 +71,7 @@ class Connections:
     def _links(self, session: Session, node: str) -> Iterator[tuple[str, str, str]]:
         """Each with the replica, its upstream host and the mode."""
         if self.cluster.engine is not POSTGRESQL:
-            for row in session.named("SHOW REPLICA STATUS", CONNECT_S):
+            for row in filter(can_connect, session.named("SHOW REPLICA STATUS", CONNECT_S)):
                 yield node, *of_replica_status(row)
             return
         for conninfo, client in session.sql(POSTGRESQL_LINKS, CONNECT_S):

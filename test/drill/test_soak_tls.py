@@ -8,7 +8,7 @@ from dataclasses import replace
 sys.dont_write_bytecode = True
 
 from test_soak_judge import END, FAULT, Case, played, saying  # noqa: E402 (sets the path)
-from holdfast_soak.connections import of_conninfo, of_replica_status  # noqa: E402
+from holdfast_soak.connections import can_connect, of_conninfo, of_replica_status  # noqa: E402
 from holdfast_soak.history import Link, Rejection, Spoiled  # noqa: E402
 
 FILE = "/etc/company/server.crt"
@@ -44,6 +44,12 @@ class Replication(Case):
                                  ({"SSL_Verify_Server_Cert": "No"}, "verify-ca")):
                 row = {f"{word}_{name}": value for name, value in (good | change).items()}
                 self.assertEqual(of_replica_status(row), ("10.0.0.1", mode))
+
+    def test_only_a_replica_without_a_login_or_a_receiver_is_ignored(self):
+        for user, receiver in (("Master_User", "Slave_IO_Running"), ("Source_User", "Replica_IO_Running")):
+            self.assertFalse(can_connect({user: "", receiver: "No"}))
+            self.assertTrue(can_connect({user: "holdfast_replication", receiver: "No"}))
+            self.assertTrue(can_connect({user: "", receiver: "Connecting"}))
 
 
 class Files(Case):
