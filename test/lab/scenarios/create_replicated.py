@@ -68,15 +68,20 @@ def test_create_replicated(world):
     logins.expect_additions("db2", password)
 
 
+def operation_states(orders):
+    return {one["id"]: one["state"] for one in json.loads(orders.run("operation", "list", "--json"))["operations"]}
+
+
 def test_create_replicated_after_a_timeout(world):
     """The repeated command adds the login that the first one did not reach."""
     orders, logins = Replicated(world), Logins(world, "postgresql")
     world.lab["db1"].put(orders.yaml(), YAML)
+    earlier = operation_states(orders)
     orders.run("drain", "db3")      # no primary is chosen until every member has been inspected
     done = logins.attempt("db1", *OPTIONS, "--timeout", "1", "--override")
     orders.run("resume", "db3")
     expect(done.rc == 6 and "not online yet" in done.err and "Password" not in done.out, f"it times out: {done}")
-    states = [one["state"] for one in json.loads(orders.run("operation", "list", "--json"))["operations"]]
+    states = [state for number, state in operation_states(orders).items() if number not in earlier]
     expect(states == ["done"], f"a slow start does not fail the operation: {states}")
     logins.expect_owner(logins.create("db1", *OPTIONS)["password"])
 
