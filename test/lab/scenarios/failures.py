@@ -42,8 +42,8 @@ def test_power_cut_of_the_owner(world):
 LOG_BYTES = 40 << 20
 LITTLE_LOG = 12 << 20
 OWNERS = "    owners: {preferred: [db1, db3]}\n"
-WRITE_LOG = """CREATE TABLE log_to_replay AS
-    SELECT n, repeat('x', 200) AS filler FROM generate_series(1, 220000) n; DROP TABLE log_to_replay"""
+# Many small records: a recovery of less than 300 ms is no sample of the rate (HF_RECOVERY_ENOUGH_MS).
+WRITE_LOG = "CREATE TABLE log_to_replay AS SELECT generate_series(1, 1500000) AS n; DROP TABLE log_to_replay"
 
 
 def test_expected_recovery(world):
