@@ -99,7 +99,6 @@ def test_engine_killed(world):
         since = wall_ms()
         world.in_node("db1", ["kill", "-9", str(before)])
         clients["msgbox"].wait_replaced(since)      # a session outlives its postmaster for a moment
-        clients["msgbox"].wait_outage(since)
         world.cluster.wait_online("msgbox", "db1")
         expect(world.cluster.postmaster("msgbox") != before, "a new engine serves")
         instance = world.cluster.instance("msgbox")

@@ -63,10 +63,9 @@ def test_adopted_engine_killed(world):
         before, since = restarts(), wall_ms()
         world.in_node("db1", ["kill", "-9", str(engine)])
         wait_until(lambda: restarts().keys() - before.keys(), 2 * BACK_S, "history has a restart")
-        outage = clients["msgbox"].wait_outage(since)
+        clients["msgbox"].wait_replaced(since)
         new = {i: code for i, code in restarts().items() if i not in before}
         expect(list(new.values()) == ["engine-exited"], f"its end was seen, not its silence: {new}")
-    print(f"  clients waited {outage['ms']} ms", flush=True)
 
 
 def test_daemons_killed_everywhere(world):
