@@ -76,7 +76,10 @@ def test_host_names_are_stored_as_addresses(world):
 
     named, count = re.subn(r"public: 10\.77\.0\.1(\d)\b", r"public: db\1.test", before)
     expect(count == 3, f"three nodes have names: {named}")
-    expect(holdfast("apply", "-", "--json", stdin=named)["changes"] == [], "the names change nothing")
+    stored = holdfast("apply", "-", "--json", stdin=named)["changes"]
+    expect(len(stored) == 3 and all(mentions(change, f"db{n}.test") for n, change in enumerate(stored, 1)),
+           f"only the names are new, for the certificates: {stored}")
+    expect(holdfast("apply", "-", "--json", stdin=named)["changes"] == [], "the same names change nothing")
     changed = named.replace("    address: 10.77.0.102\n", "    address: 10.77.0.102\n    priority: 33\n", 1)
     answer = holdfast("api", stdin=json.dumps({"verb": "apply", "text": changed, "yes": True}) + "\n")
     expect(answer["ok"] and len(answer["data"]["changes"]) == 1, f"the API applies one change: {answer}")
