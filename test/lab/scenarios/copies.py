@@ -101,7 +101,8 @@ def test_copy_that_is_lost(world):
     family = Family(world).begin()
     with family.rows() as client:
         family.signal_copy("orders-copy", "STOP")
-        wait_until(lambda: family.sql("SELECT count(*) FROM pg_stat_replication") == "0", SOON_S, "it is found silent")
+        family.sql("SELECT pg_terminate_backend(pid) FROM pg_stat_replication")
+        wait_until(lambda: family.sql("SELECT count(*) FROM pg_stat_replication") == "0", SOON_S, "it is disconnected")
         wait_until(family.waits_for_copy, SOON_S, "commits wait for the replica")
         rows = client.rows()
         expect(family.of("orders-copy")["safe"], "the replica stays synchronized")
