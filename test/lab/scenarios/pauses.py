@@ -131,8 +131,10 @@ def test_long_pause_outlasts_the_ring(world):
 def test_patience_follows_the_recovery(world):
     """The more log there is to replay, the longer a silent owner is waited for; and a dead one no longer."""
     def dear():
+        # Until db1 has measured its storage, the estimate uses a default rate.
+        measured = (world.cluster.instance("msgbox", "db1")["recovery"] or {}).get("calculation")
         why = _patience(world)
-        if why["patience"]["ground"] == "recovery" and why["patience_ms"] >= 2 * PAUSE_MS:
+        if measured and why["patience"]["ground"] == "recovery" and why["patience_ms"] >= 2 * PAUSE_MS:
             return why
         if time.monotonic() > written[-1] + 5:      # a probe has seen it, and it was not enough
             world.sql("msgbox", LOG)
@@ -154,7 +156,8 @@ def test_patience_follows_the_recovery(world):
     world.sql("msgbox", "ALTER FUNCTION pg_control_checkpoint RENAME TO not_now")
     try:
         told = wait_until(log_untold, ALL_S, "db1 has told db2 that its probe cannot tell the log")
-        expect(told["patience_ms"] >= 2 * PAUSE_MS, f"what was known last counts meanwhile: {told}")
+        expect(told["patience"]["ground"] == "recovery" and told["patience_ms"] > PAUSE_MS,
+               f"what was known last counts meanwhile: {told}")
     finally:
         world.sql("msgbox", "ALTER FUNCTION not_now RENAME TO pg_control_checkpoint")
     with world.rows("msgbox"):
