@@ -67,7 +67,7 @@ def test_copy_takes_a_new_password(world):
 
 def test_copy_takes_over_configuration_and_tablespaces(world):
     """Through a switchover, and then through the loss of the new primary's disk."""
-    family = Family(world).begin().load_module()
+    family = Family(world, more=("    tls: off\n", "")).begin().load_module()     # the servers use their own settings
     family.sql("ALTER SYSTEM SET work_mem = '7MB'")
     family.wait_warning("copy-amiss", "orders-copy", "GRANT EXECUTE")
     world.in_node("db1", """set -e; cd /srv/orders/data
