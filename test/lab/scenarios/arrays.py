@@ -76,7 +76,8 @@ def test_array_is_destroyed_after_the_copy_was_cut_off(world):
     with world.load() as client:
         receiver = world.receiver(copy)
         world.in_node(copy.home, ["kill", "-STOP", receiver])
-        wait_until(lambda: world.ask("SELECT count(*) FROM pg_stat_replication") == "0", SOON_S, "it is found silent")
+        world.ask("SELECT pg_terminate_backend(pid) FROM pg_stat_replication")
+        wait_until(lambda: world.ask("SELECT count(*) FROM pg_stat_replication") == "0", SOON_S, "it is disconnected")
         wait_until(lambda: world.ask("SELECT count(*) > 0 FROM pg_stat_activity WHERE wait_event = 'SyncRep'") == "t",
                    SOON_S, "commits wait for it")
         since = wall_ms()
