@@ -137,7 +137,8 @@ json_t *hf_stale_annotate(const struct hf_state *state, uint16_t i, uint32_t bef
     return answer;
 }
 
-/* The last owner is not the holder if its start failed before it had reserved the disks. */
+/* The last owner is not the holder if its start failed before it had reserved the disks. A node
+ * that has read the disks decides; otherwise the latest observation does. */
 uint8_t hf_reservation_node(const struct hf_status_input *input, uint16_t i)
 {
     const struct hf_state *state = input->state;
@@ -145,12 +146,16 @@ uint8_t hf_reservation_node(const struct hf_status_input *input, uint16_t i)
     uint8_t holder = hf_reserved_for(state, i);
     if (holder == HF_NODE_NONE)
         return HF_NODE_NONE;
+    json_int_t latest = 0;
     for (uint8_t n = 0; n < state->node_end; n++) {
         const json_t *seen =
             json_object_get(json_object_get(hf_status_notes_of(input, n), "holders"),
                             state->spec.instances[i].name);
         if (!seen || !state->nodes[n].up || hf_json_int(seen, "generation") != now->generation)
             continue;
+        if (!hf_json_bool(seen, "read") && hf_json_int(seen, "since") < latest)
+            continue;
+        latest = hf_json_int(seen, "since");
         json_int_t id = hf_json_int(seen, "id");
         holder = id > 0 && id <= state->node_end ? (uint8_t)(id - 1) : HF_NODE_NONE;
         if (hf_json_bool(seen, "read"))

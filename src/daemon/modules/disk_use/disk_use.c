@@ -6,8 +6,8 @@
  * them. A hung worker blocks further checks until its deadline.
  *
  * The node report gets "uses": {INSTANCE: {"here","text"}} and "versions": {INSTANCE: 15}.
- * "holders": {INSTANCE: {"id","generation","read"}} lists reservations that are not the last
- * owner's.
+ * "holders": {INSTANCE: {"id","generation","read","since"}} lists reservations that are this
+ * node's, or not the last owner's.
  */
 #include "daemon/modules/disk_use/disk_use.h"
 
@@ -34,6 +34,7 @@ struct entry {
     bool settled;     /* version was read here, and the server has been online since */
     uint32_t checked; /* the generation that had no owner when the last check began, or 0 */
     uint16_t holder;  /* Corosync ID of the node with the reservation, 0 = none */
+    uint32_t since;   /* the generation in which that node was last seen to have it */
     bool holder_known, holder_read; /* the latter: from the disk, since the last owner left */
     uint32_t reported;              /* the generation in "holders", or 0 */
 };
@@ -175,7 +176,15 @@ static struct entry *entry_of(struct disk_use *use, uint16_t i)
     return entry;
 }
 
-/* Until the disk is read, the holder is the last node that got as far as mounting. */
+static void set_holder(struct entry *entry, uint8_t node, uint32_t generation)
+{
+    entry->holder = (uint16_t)(node + 1);
+    entry->since = generation;
+    entry->holder_known = true;
+}
+
+/* Until the disk is read, the holder is the last node that got as far as mounting. If a start fails
+ * quickly, only its own node knows how far it got. */
 static void follow_holders(struct hf_host *host)
 {
     struct disk_use *use = HF_STATE(host, disk_use);
@@ -186,12 +195,11 @@ static void follow_holders(struct hf_host *host)
             continue;
         struct entry *entry = entry_of(use, i);
         entry->holder_read &= now->owner == HF_NODE_NONE;
-        if (now->owner != HF_NODE_NONE && now->phase >= HF_MOUNTING && now->phase <= HF_ONLINE) {
-            entry->holder = (uint16_t)(now->owner + 1);
-            entry->holder_known = true;
-        }
-        bool differs = entry->holder_known && entry->holder != now->last_owner + 1;
-        uint32_t generation = differs ? unowned_generation(use, i) : 0;
+        if (now->owner != HF_NODE_NONE && now->phase >= HF_MOUNTING && now->phase <= HF_ONLINE)
+            set_holder(entry, now->owner, now->generation);
+        bool news = entry->holder_known && (entry->holder != now->last_owner + 1 ||
+                                            entry->holder == hf_core_self(host->core) + 1);
+        uint32_t generation = news ? unowned_generation(use, i) : 0;
         if (generation != entry->reported)
             hf_report_changed(host);
         entry->reported = generation;
@@ -205,9 +213,10 @@ static json_t *holders_json(const struct disk_use *use)
         const struct entry *entry = &use->of[i];
         if (entry->reported && json_object_size(all) < HOLDERS_MAX)
             (void)json_object_set_new(all, entry->name,
-                                      json_pack("{s:i, s:I, s:b}", "id", (int)entry->holder,
+                                      json_pack("{s:i, s:I, s:b, s:I}", "id", (int)entry->holder,
                                                 "generation", (json_int_t)entry->reported, "read",
-                                                entry->holder_read));
+                                                entry->holder_read, "since",
+                                                (json_int_t)entry->since));
     }
     return all;
 }
@@ -227,7 +236,7 @@ static void on_reply(struct hf_host *host, uint16_t i, const struct hf_driver_re
     entry->written = reply->uses.written;
     entry->incomplete = reply->uses.incomplete;
     if (reply->uses.keys_read && entry->checked && entry->checked == unowned_generation(use, i)) {
-        changed |= entry->holder != reply->uses.holder;
+        changed |= entry->holder != reply->uses.holder || (entry->reported && !entry->holder_read);
         entry->holder = reply->uses.holder;
         entry->holder_known = entry->holder_read = true;
         follow_holders(host);
@@ -268,6 +277,11 @@ static void on_observe(struct hf_host *host, uint16_t i, const struct hf_driver_
     struct disk_use *use = HF_STATE(host, disk_use);
     if (reply->op == HF_OP_INSPECT && reply->inspect.incomplete)
         use->of[i].incomplete = true;
+    if (reply->op != HF_OP_ACQUIRE || reply->status != HF_DRV_OK)
+        return;
+    struct hf_local_view here;
+    hf_core_local_view(host->core, i, &here);
+    set_holder(entry_of(use, i), hf_core_self(host->core), here.generation);
 }
 
 static void on_reported(struct hf_host *host, uint8_t node, const json_t *report)

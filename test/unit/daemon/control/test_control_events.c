@@ -198,6 +198,15 @@ static void commands_of_what_failed_end(void **unused)
     assert_non_null(strstr(json_string_value(json_object_get(json_object_get(end, "data"), "text")),
                            "reserved for db1"));
     json_decref(end);
+    /* db2 had taken it in between, in a start that failed before db3 heard of it. */
+    notes[DB2] = json_pack("{s:{s:{s:i, s:i, s:i}}}", "holders", "msgbox", "id", 2, "generation",
+                           (int)msgbox->generation, "since", 1);
+    state->nodes[DB2].up = true;
+    end = hf_control_follow_end(&follow, &input);
+    assert_non_null(strstr(json_string_value(json_object_get(json_object_get(end, "data"), "text")),
+                           "reserved for db2"));
+    json_decref(end);
+    json_decref(notes[DB2]);
     json_decref(notes[DB3]);
     free(state);
 }
