@@ -205,6 +205,22 @@ static void node_returns_promptly(struct sim_world *world, unsigned variant)
     expect(world, world->ring[world->node[0].ring].members & 4, "a paused node returns at once");
 }
 
+static void links_return_in_turn(struct sim_world *world, unsigned variant)
+{
+    begin(world);
+    set_links(world, 3, 4, false);
+    pass(world, 10000 + 300 * variant);
+    set_links(world, 1, 4, true);
+    for (unsigned ms = 0; ms < 5000; ms += 100) {
+        if (ms == 900) /* within the time to form a ring */
+            set_links(world, 2, 4, true);
+        pass(world, 100);
+        if (world->node[0].discards | world->node[1].discards)
+            sim_violation(world, "I15: a member ignores a node that is returning");
+    }
+    expect(world, world->ring[world->node[0].ring].members & 4, "the node returns");
+}
+
 #define QUORUM .preferred = 2, .holder = 1, .required = 1, .quorum = true
 
 const struct sim_story sim_link_stories[] = {
@@ -214,5 +230,6 @@ const struct sim_story sim_link_stories[] = {
      stranded_primary_returns,
      {.nodes = 3, .members = 2, .preferred = 1, .holder = 1}},
     {"a node returns promptly", node_returns_promptly, {.nodes = 3, .members = 3, QUORUM}},
+    {"a node's links return in turn", links_return_in_turn, {.nodes = 3, .members = 3, QUORUM}},
     {0},
 };

@@ -198,6 +198,7 @@ static const struct directed {
     {HF_PLANT_CLOSED_LINK_RESUMES, sim_single_ack},
     {HF_PLANT_RECOVERED_LINK_IGNORED, sim_single_ack},
     {HF_PLANT_OBJECTIONS_IGNORED, sim_replicated_stories},
+    {HF_PLANT_RETURNING_NODE_IGNORED, sim_replicated_stories},
     {HF_PLANT_STRANDED_PRIMARY_STAYS_OUT, sim_replicated_stories},
     {HF_PLANT_SLOW_START_IS_STALL, sim_replicated_stories},
     {HF_PLANT_FUTILE_FAILOVER, sim_replicated_stories},

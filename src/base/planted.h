@@ -106,6 +106,7 @@
     X(OBJECTIONS_IGNORED, 0, "a node that only some members reach keeps disturbing the ring")      \
     X(MEMBERS_IGNORE_IN_TURN, 0, "a node stays excluded after the repair of its links")            \
     X(OLD_LINKS_TRUSTED, 0, "a node acts on links that it read before the ring was disturbed")     \
+    X(RETURNING_NODE_IGNORED, 0, "a node is ignored while its links are still coming up")          \
     X(STRANDED_PRIMARY_STAYS_OUT, 0, "a partial partition keeps the only possible primary down")   \
     X(SLOW_START_IS_STALL, 0, "a primary is deposed as soon as a slow restart has finished")       \
     X(FUTILE_FAILOVER, 0, "members that cannot reach each other depose one primary after another") \

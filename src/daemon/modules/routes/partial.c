@@ -36,6 +36,7 @@ void hf_partial_ring(struct hf_partial *partial, const struct hf_state *state,
     uint64_t absent = hf_state_voters(state) & ~quorum->nodes;
     bool same_nodes = quorum->nodes == partial->last.nodes;
     bool is_new = quorum->ring.seq != partial->last.ring.seq;
+    partial->detect_ms = detect_ms;
     partial->hold_ms = HF_PARTIAL_REPORTS_MS + detect_ms;
     if (!absent)
         partial->pause_ms = 0;
@@ -66,6 +67,10 @@ void hf_partial_links(struct hf_partial *partial, uint64_t known, uint64_t up, u
     partial->stuck = !known;
     if (!known)
         return;
+    for (uint8_t n = 0; n < HF_NODES_MAX; n++) {
+        if (known & up & ~partial->reached & hf_bit(n))
+            partial->up_ms[n] = read_ms;
+    }
     partial->reached = known & up;
     partial->unreached = known & ~up;
     partial->read_ms = read_ms;
@@ -122,6 +127,18 @@ static void admit_stranded(struct hf_partial *partial, const struct hf_state *st
     partial->muted_ms = now_ms + PAUSE_MAX_MS + JOIN_SLACK_MS;
 }
 
+/* A node's links come up one after another, so its first attempts to join can fail on a healthy
+ * network. Ignoring it then would stall the ring that it is about to join. */
+static uint64_t returning(const struct hf_partial *partial)
+{
+    uint64_t nodes = 0;
+    for (uint8_t n = 0; n < HF_NODES_MAX && !HF_PLANTED(RETURNING_NODE_IGNORED); n++) {
+        if (partial->bridge.disturbed_ms < partial->up_ms[n] + partial->detect_ms)
+            nodes |= hf_bit(n);
+    }
+    return nodes;
+}
+
 /* A node that one member ignores disturbs the ring through the others. Once the members have
  * exchanged reports on it, only an objection is therefore a reason to begin. */
 static uint64_t may_be_ignored(const struct hf_partial *partial, uint64_t now_ms)
@@ -131,7 +148,8 @@ static uint64_t may_be_ignored(const struct hf_partial *partial, uint64_t now_ms
         uint64_t at_ms = partial->contested_ms[n];
         contested |= at_ms && now_ms < at_ms + PAUSE_MAX_MS + JOIN_SLACK_MS ? hf_bit(n) : 0;
     }
-    return partial->reached & (current_objections(partial, now_ms) | ~contested);
+    return partial->reached & ~returning(partial) &
+           (current_objections(partial, now_ms) | ~contested);
 }
 
 bool hf_partial_review(struct hf_partial *partial, const struct hf_state *state, uint8_t self,
