@@ -35,6 +35,7 @@ struct entry {
     uint32_t checked; /* the generation that had no owner when the last check began, or 0 */
     uint16_t holder;  /* Corosync ID of the node with the reservation, 0 = none */
     uint32_t since;   /* the generation in which that node was last seen to have it */
+    uint32_t failed;  /* the generation whose start last failed here */
     bool holder_known, holder_read; /* the latter: from the disk, since the last owner left */
     uint32_t reported;              /* the generation in "holders", or 0 */
 };
@@ -170,6 +171,7 @@ static struct entry *entry_of(struct disk_use *use, uint16_t i)
     if (strcmp(entry->name, name) != 0) {
         entry->text[0] = '\0';
         entry->version = 0;
+        entry->failed = 0;
         entry->settled = entry->holder_known = false;
         (void)snprintf(entry->name, sizeof(entry->name), "%s", name);
     }
@@ -200,6 +202,8 @@ static void follow_holders(struct hf_host *host)
         bool news = entry->holder_known && (entry->holder != now->last_owner + 1 ||
                                             entry->holder == hf_core_self(host->core) + 1);
         uint32_t generation = news ? unowned_generation(use, i) : 0;
+        if (entry->holder_known && entry->failed == now->generation)
+            generation = now->generation;
         if (generation != entry->reported)
             hf_report_changed(host);
         entry->reported = generation;
@@ -272,16 +276,30 @@ static json_t *versions_json(const struct disk_use *use)
     return all;
 }
 
+/* The report about a failed start precedes the failure, so `offline` has it when it answers. */
+static void follow_start(struct hf_host *host, uint16_t i, const struct hf_driver_reply *reply)
+{
+    struct entry *entry = entry_of(HF_STATE(host, disk_use), i);
+    struct hf_local_view here;
+    hf_core_local_view(host->core, i, &here);
+    if (reply->op == HF_OP_ACQUIRE && reply->status == HF_DRV_OK)
+        set_holder(entry, hf_core_self(host->core), here.generation);
+    if (reply->status == HF_DRV_OK || entry->failed == here.generation ||
+        !hf_spec_keyed(&hf_core_state(host->core)->spec, i))
+        return;
+    entry->failed = here.generation;
+    follow_holders(host);
+    hf_report_send(host);
+}
+
 static void on_observe(struct hf_host *host, uint16_t i, const struct hf_driver_reply *reply)
 {
     struct disk_use *use = HF_STATE(host, disk_use);
     if (reply->op == HF_OP_INSPECT && reply->inspect.incomplete)
         use->of[i].incomplete = true;
-    if (reply->op != HF_OP_ACQUIRE || reply->status != HF_DRV_OK)
-        return;
-    struct hf_local_view here;
-    hf_core_local_view(host->core, i, &here);
-    set_holder(entry_of(use, i), hf_core_self(host->core), here.generation);
+    if (reply->op == HF_OP_ACQUIRE || reply->op == HF_OP_MOUNT || reply->op == HF_OP_ADDRESS_UP ||
+        reply->op == HF_OP_ENGINE_START)
+        follow_start(host, i, reply);
 }
 
 static void on_reported(struct hf_host *host, uint8_t node, const json_t *report)
