@@ -276,7 +276,7 @@ static json_t *versions_json(const struct disk_use *use)
     return all;
 }
 
-/* The report about a failed start precedes the failure, so `offline` has it when it answers. */
+/* failures.c then sends the report before the start fails, so `offline` has it when it answers. */
 static void follow_start(struct hf_host *host, uint16_t i, const struct hf_driver_reply *reply)
 {
     struct entry *entry = entry_of(HF_STATE(host, disk_use), i);
@@ -284,12 +284,10 @@ static void follow_start(struct hf_host *host, uint16_t i, const struct hf_drive
     hf_core_local_view(host->core, i, &here);
     if (reply->op == HF_OP_ACQUIRE && reply->status == HF_DRV_OK)
         set_holder(entry, hf_core_self(host->core), here.generation);
-    if (reply->status == HF_DRV_OK || entry->failed == here.generation ||
-        !hf_spec_keyed(&hf_core_state(host->core)->spec, i))
+    if (reply->status == HF_DRV_OK)
         return;
     entry->failed = here.generation;
     follow_holders(host);
-    hf_report_send(host);
 }
 
 static void on_observe(struct hf_host *host, uint16_t i, const struct hf_driver_reply *reply)
