@@ -9,7 +9,8 @@ SOON_S = 90
 
 
 def _warning(world):
-    return next((one for one in world.cluster.status()["warnings"] if one["code"] == "volume-degraded"), None)
+    status = wait_until(world.cluster.status, SOON_S, "a member that answers")
+    return next((one for one in status["warnings"] if one["code"] == "volume-degraded"), None)
 
 
 def _wait_degraded(world, owner):
