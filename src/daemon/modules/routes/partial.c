@@ -49,6 +49,8 @@ void hf_partial_ring(struct hf_partial *partial, const struct hf_state *state,
         partial->failed_joins += is_new;
     if (!same_nodes || is_new)
         partial->disturbed_ms = same_nodes ? now_ms : 0;
+    if (!same_nodes || !partial->first_ms)
+        partial->first_ms = partial->disturbed_ms;
     if (quorum->quorate && (is_new || !partial->last.quorate))
         hf_bridge_ring(&partial->bridge, quorum->nodes, !absent, now_ms);
     if (!quorum->quorate && !same_nodes) /* it may need the votes of those that it ignores */
@@ -128,12 +130,15 @@ static void admit_stranded(struct hf_partial *partial, const struct hf_state *st
 }
 
 /* A node's links come up one after another, so its first attempts to join can fail on a healthy
- * network. Ignoring it then would stall the ring that it is about to join. */
+ * network. Ignoring it then would stall the ring that it is about to join. A node that
+ * fails again later gets no such allowance. */
 static uint64_t returning(const struct hf_partial *partial)
 {
     uint64_t nodes = 0;
     for (uint8_t n = 0; n < HF_NODES_MAX && !HF_PLANTED(RETURNING_NODE_IGNORED); n++) {
-        if (partial->bridge.disturbed_ms < partial->up_ms[n] + partial->detect_ms)
+        uint64_t since_ms =
+            partial->up_ms[n] < partial->first_ms ? partial->up_ms[n] : partial->first_ms;
+        if (partial->bridge.disturbed_ms < since_ms + partial->detect_ms)
             nodes |= hf_bit(n);
     }
     return nodes;
