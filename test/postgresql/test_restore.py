@@ -310,6 +310,7 @@ if __name__ == "__main__":
                               *sys.argv])
     HOLDFAST, SHIP, BINDIR = (Path(path).resolve() for path in sys.argv[1:4])
     subprocess.run(["mount", "-t", "tmpfs", "-o", "mode=755", "tmpfs", "/run"], check=True)
+    subprocess.run(["ip", "link", "set", "lo", "up"], check=True)       # for the statistics collector of version 14
     shutil.copy(SHIP, "/run/holdfast-ship")
     subprocess.run(["install", "-d", "-o", "postgres", "/run/pristine"], check=True)
     Server(BINDIR, None).run("initdb", "--no-sync", "--auth=trust", "--wal-segsize=1", "--locale=C", "/run/pristine")
