@@ -105,8 +105,9 @@ def test_replicated_mariadb_member_settings(world):
     found = [_sql(world, node, "SELECT @@global.wait_timeout, @@skip_name_resolve").out.split() for node in MEMBERS]
     expect(found == [["777", "1"], ["28800", "1"]], f"only db1 has its setting, and both the instance's: {found}")
     _sql(world, "db2", "SET GLOBAL max_connections = 77")
-    wait_until(lambda: (orders.members()["db2"]["copy"]["text"] or "").endswith(": max_connections"), DEADLINE_S,
-               "status reports only max_connections")
+    caveat = wait_until(lambda: [one["text"] for one in orders.members()["db2"]["copy"]["caveats"]
+                                 if one["code"] == "settings-differ"], DEADLINE_S, "status reports a difference")[0]
+    expect("max_connections" in caveat and "wait_timeout" not in caveat, f"only max_connections differs: {caveat}")
 
 
 def test_replicated_mariadb_backlog_is_reported(world):
