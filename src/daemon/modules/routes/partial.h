@@ -36,8 +36,8 @@ struct hf_partial {
     uint64_t hold_ms;                     /* how long a node is ignored after the last objection */
     uint64_t reached, unreached, read_ms; /* the links, when they were last known */
     uint64_t up_ms[HF_NODES_MAX];         /* since which reading that link has been up */
-    uint32_t detect_ms;
-    bool stuck; /* Corosync has stopped answering since its last ring */
+    uint32_t detect_ms;                   /* see hf_partial_ring */
+    bool stuck;                           /* Corosync has stopped answering since its last ring */
     struct hf_event_quorum last;
     uint64_t ring_ms;      /* when that ring formed */
     uint64_t disturbed_ms; /* when it last formed again with the same nodes; 0 = it has not */
