@@ -148,6 +148,23 @@ static void blocked_port_meets_restart(struct sim_world *world, unsigned variant
     expect_preserved(world, 1);
 }
 
+/* Only the primary still has the last commits, so an outage is better than a failover. */
+static void blocked_port_meets_damage(struct sim_world *world, unsigned variant)
+{
+    struct sim_member *members = world->family->member;
+    const struct sim_log readable = members[2].log;
+    pass(world, 500);
+    lag_behind(world, variant);
+    members[1].blocked = true;
+    members[3].cut = false;
+    pass(world, 200);
+    members[2].log = readable;
+    members[2].lost_log = members[2].restored = world->family->damaged = true;
+    pass(world, 30000);
+    members[1].blocked = members[2].lost_log = false;
+    expect(world, serves_after(world, 30000) == 1, "the member with all commits stays the primary");
+}
+
 /* The second failover is proved, so the rows that only its primary has are rewound. */
 static void proved_after_unproved(struct sim_world *world, unsigned variant)
 {
@@ -357,6 +374,7 @@ const struct sim_story sim_quorum_stories[] = {
     {"a snapshot wins", snapshot_wins, {QUORUM, .nodes = 3}},
     {"a replica with damaged log votes", damaged_replica_votes, {QUORUM, .nodes = 3}},
     {"a blocked port meets a restart", blocked_port_meets_restart, {QUORUM, .nodes = 3}},
+    {"a blocked port meets damaged log", blocked_port_meets_damage, {QUORUM, .nodes = 3}},
     {"a proved election follows an unproved one", proved_after_unproved, {QUORUM, .nodes = 3}},
     {"a member is promoted by hand", promoted_by_hand, {QUORUM, .nodes = 3}},
     {"a failover is forced", failover_is_forced, {QUORUM, .nodes = 3}},

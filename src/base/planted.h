@@ -90,6 +90,7 @@
     X(STALLED_REELECTED, 0, "a stalled primary wins the election because a replica is slow")       \
     X(UNREACHED_PRIMARY_REELECTED, 0, "a primary with a blocked port wins its own election")       \
     X(DAMAGED_VOTE_PROVES, 0, "the vote of a replica that has lost log proves an election")        \
+    X(DAMAGED_VOTE_REPLACES, 0, "a replica that has lost log replaces a blocked primary")          \
     X(LOST_PROMOTION_DENIED, 0, "a primary that has lost its last record counts as stopped")       \
     X(STRAY_COMMIT_DATES_STALL, 0, "an outage counts from a commit that was never acknowledged")   \
     X(IDLE_VOTER_OBJECTS, 0, "a voter without a session or commits prevents a failover")           \

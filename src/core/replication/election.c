@@ -85,6 +85,7 @@ struct ballot {
     uint64_t position[HF_MEMBERS_MAX], furthest;
     bool straggles, starting, absent; /* of the voters that have not detached */
     bool primary_unreached;           /* a voter could not connect to the former primary */
+    bool lost_log;                    /* a voter has reported HF_SAID_LOST_LOG */
 };
 
 static void read_report(struct ballot *ballot, unsigned k)
@@ -123,6 +124,7 @@ static void count_vote(struct ballot *ballot, unsigned k, bool excluded)
     read_report(ballot, k);
     uint64_t said = hf_replica_observed(g, i);
     ballot->primary_unreached |= (said & HF_SAID_PRIMARY_UNREACHED) != 0;
+    ballot->lost_log |= (said & HF_SAID_LOST_LOG) != 0;
     if ((one->copy.proof != HF_PROOF_HOLDS && !HF_PLANTED(RESTARTED_TRUSTED)) ||
         (said & HF_SAID_LOST_LOG && !HF_PLANTED(DAMAGED_VOTE_PROVES)))
         ballot->doubted |= (uint8_t)(1U << k);
@@ -205,10 +207,12 @@ static bool has_only_conflicts(const struct ballot *ballot)
 }
 
 /* A primary that was deposed because of its port could not serve, and the replicas could not fetch
- * its further log. If it alone could win, it counts as lost, and the election is unproved. */
+ * its further log. If it alone could win, it counts as lost, and the election is unproved. Its vote
+ * is never given up if a replica is known to have lost log. */
 static bool does_without_primary(const struct ballot *others, const struct ballot *all)
 {
     return others->primary_unreached && was_deposed_running(others->g) &&
+           (!others->lost_log || HF_PLANTED(DAMAGED_VOTE_REPLACES)) &&
            is_enough(others, others->detached) &&
            candidates_of(others) & ~others->conflicting & ~others->unreached &&
            candidates_of(all) == 1U << all->g->root->lead &&
