@@ -233,7 +233,8 @@ void sim_family_work(struct sim_world *world)
                     world->node[n].real[i].stuck_us =
                         world->now; /* I7's check may miss a short contact */
                 if (round == 0 && !server->pending && takes_commits(world, n, i)) {
-                    sim_add_row(&family->member[i]);
+                    if (!family->idle)
+                        sim_add_row(&family->member[i]);
                     server->pending = sim_log_rows(&family->member[i].log);
                 } else if (round == 1 && server->role == HF_COPY_FOLLOWS && writes(world, n, i)) {
                     follow(world, n, i);

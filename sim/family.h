@@ -198,6 +198,7 @@ struct sim_family {
     unsigned count;
     bool replicated, taken_offline, reconfigured, patching;
     bool own_network; /* replication does not use the links of the cluster */
+    bool idle;        /* the clients' commits write no row */
     bool has_history; /* the cluster began with format 4 */
     bool damaged;     /* data was restored or changed by hand, so an election may lack votes */
     uint8_t doubted;  /* set of the members whose data may be retained (check_retention.c) */

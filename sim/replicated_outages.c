@@ -259,6 +259,20 @@ static void one_voter_has_no_session(struct sim_world *world, unsigned variant)
     members[1].hung = members[3].no_session = false;
 }
 
+/* The voter without a session gets no commits, but it does reach the port. */
+static void idle_primary_loses_a_voter(struct sim_world *world, unsigned variant)
+{
+    struct sim_member *members = world->family->member;
+    uint64_t term = member(world, 0)->copy.term;
+    world->family->idle = members[3].no_session = true;
+    pass(world, 7000 + 500 * variant);
+    members[2].cut = true;
+    pass(world, 15000);
+    world->family->idle = members[2].cut = members[3].no_session = false;
+    expect(world, serves_after(world, 20000) == 1 && member(world, 0)->copy.term == term,
+           "the primary is not deposed");
+}
+
 #define TRIO .nodes = 3, .members = 3, .preferred = 2, .holder = 1, .required = 1
 #define FIVE .nodes = 5, .members = 3, .preferred = 1, .holder = 1, .asynchronous = 3
 #define DUO .nodes = 3, .members = 2, .preferred = 1, .holder = 1
@@ -301,6 +315,7 @@ const struct sim_story sim_outage_stories[] = {
     {"an unobserved disk hangs", unobserved_disk_hangs, {TRIO, .quorum = true}},
     {"one voter is locked out", one_voter_is_locked_out, {TRIO, .quorum = true}},
     {"one voter has no session", one_voter_has_no_session, {TRIO, .quorum = true}},
+    {"an idle primary loses a voter", idle_primary_loses_a_voter, {TRIO, .quorum = true}},
     {"the network fails during a build", network_fails_during_a_build, {TRIO, .quorum = true}},
     {"a replica without a vote falls silent", non_voter_falls_silent, {DUO}},
     {0},

@@ -5,6 +5,7 @@
 #include "core/maintenance.h"
 #include "core/node_set.h"
 #include "core/owners.h"
+#include "core/replication/blame.h"
 #include "core/replication/decide.h"
 #include "core/replication/zones.h"
 
@@ -273,6 +274,9 @@ static void assess_stall(struct hf_assessment *a)
     unsigned running = 0, stalled = 0;
     const struct hf_member_evidence *lead = &a->evidence.of[a->lead];
     bool unanswered = lead->port_silent && lead->unreached >> a->lead & 1;
+    bool behind_port = false;
+    for (unsigned k = 0; k < a->count; k++)
+        behind_port |= k != a->lead && hf_stall_is_behind_port(a->evidence.of[k].said);
     for (unsigned k = 0; k < a->count; k++) {
         const struct hf_member_evidence *own = &a->evidence.of[k];
         bool votes = hf_stand_votes(state_of(a, k)->copy.stand);
@@ -280,7 +284,7 @@ static void assess_stall(struct hf_assessment *a)
              stalls = own->said & HF_SAID_PRIMARY_STALLED;
         if (k == a->lead || !own->runs || (!answers && may_commit_unseen(a)))
             continue;
-        if (votes && answers && !stalls && !(own->said & HF_SAID_NO_COMMITS))
+        if (votes && answers && !stalls && !(behind_port && own->said & HF_SAID_NO_COMMITS))
             return;
         bool credible = votes || answers || a->evidence.excused >> k & 1;
         witness = stalls && credible ? a->members[k] : witness;

@@ -78,10 +78,16 @@ static bool has_been_silent(const struct hf_replication *g, struct hf_blame *bla
 
 /* ---- The primary ---- */
 
-/* A voter that gets neither commits nor a session knows nothing in the primary's favour. */
-static bool abstains(uint64_t said)
+bool hf_stall_is_behind_port(uint64_t said)
 {
-    bool idle = said & HF_SAID_NO_COMMITS && !HF_PLANTED(IDLE_VOTER_OBJECTS);
+    return said & HF_SAID_PRIMARY_STALLED &&
+           (!(said & HF_SAID_PRIMARY_UNREACHED) || HF_PLANTED(IDLE_VOTER_IGNORED));
+}
+
+/* A voter that gets neither commits nor a session can tell only that the port answers. */
+static bool abstains(uint64_t said, bool behind_port)
+{
+    bool idle = behind_port && said & HF_SAID_NO_COMMITS && !HF_PLANTED(IDLE_VOTER_OBJECTS);
     return said & HF_SAID_SESSION_REFUSED && (idle || !(said & HF_SAID_PRIMARY_ANSWERS)) &&
            !HF_PLANTED(LOCKED_OUT_VOTER_OBJECTS);
 }
@@ -91,6 +97,9 @@ static bool abstains(uint64_t said)
 static uint64_t stalled_since(const struct hf_replication *g)
 {
     uint64_t latest_ms = 0;
+    bool behind_port = false;
+    for (unsigned k = 1; k < g->count; k++)
+        behind_port |= hf_stall_is_behind_port(hf_replica_observed(g, g->members[k]));
     for (unsigned k = 1; k < g->count; k++) {
         uint16_t i = g->members[k];
         if (!hf_member_votes(g, i) || !hf_member_runs(g->core, i))
@@ -98,7 +107,8 @@ static uint64_t stalled_since(const struct hf_replication *g)
         uint64_t since_ms = counted_from(g->core, g->core->gave_way[i].stalled_ms);
         if (hf_replica_observed(g, i) & HF_SAID_PRIMARY_STALLED)
             latest_ms = since_ms > latest_ms ? since_ms : latest_ms;
-        else if (!abstains(hf_replica_observed(g, i)) && !HF_PLANTED(ONE_OBSERVER_DEPOSES))
+        else if (!abstains(hf_replica_observed(g, i), behind_port) &&
+                 !HF_PLANTED(ONE_OBSERVER_DEPOSES))
             return 0;
     }
     return latest_ms;

@@ -40,6 +40,9 @@ struct hf_blame hf_blame(const struct hf_replication *g);
  * test writes then take the place of the voters' reports. */
 bool hf_blame_needs_test_writes(struct hf_core *core, uint16_t i);
 
+/* Whether a replica reports a stall that an answer from the primary's port does not refute. */
+bool hf_stall_is_behind_port(uint64_t said);
+
 /* Call with every report. Records since when each symptom has lasted. */
 void hf_blame_note(struct hf_core *core, uint8_t node, const struct hf_report *report);
 
