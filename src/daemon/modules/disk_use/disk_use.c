@@ -284,7 +284,10 @@ static void follow_start(struct hf_host *host, uint16_t i, const struct hf_drive
     hf_core_local_view(host->core, i, &here);
     if (reply->op == HF_OP_ACQUIRE && reply->status == HF_DRV_OK)
         set_holder(entry, hf_core_self(host->core), here.generation);
-    if (reply->status == HF_DRV_OK || reply->status == HF_DRV_RECOVERS)
+    if (reply->op == HF_OP_ENGINE_START && reply->status == HF_DRV_OK)
+        entry->failed = 0;
+    if (reply->status == HF_DRV_OK || reply->status == HF_DRV_RECOVERS ||
+        reply->status == HF_DRV_NEWER)
         return;
     entry->failed = here.generation;
     follow_holders(host);
