@@ -210,6 +210,12 @@ static void links_return_in_turn(struct sim_world *world, unsigned variant)
     begin(world);
     set_links(world, 3, 4, false);
     pass(world, 10000 + 300 * variant);
+    if (variant % 2) { /* an attempt that failed long ago does not count */
+        set_links(world, 1, 4, true);
+        pass(world, 1200);
+        set_links(world, 1, 4, false);
+        pass(world, 120000);
+    }
     set_links(world, 1, 4, true);
     for (unsigned ms = 0; ms < 5000; ms += 100) {
         if (ms == 900) /* within the time to form a ring */

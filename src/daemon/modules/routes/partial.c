@@ -9,6 +9,7 @@
 #define PAUSE_FIRST_MS 5000U
 #define PAUSE_MAX_MS (8 * PAUSE_FIRST_MS)
 #define JOIN_SLACK_MS PAUSE_FIRST_MS
+#define CALM_MS (2 * (PAUSE_MAX_MS + JOIN_SLACK_MS)) /* a node that keeps trying is back sooner */
 /* A failed join and the reports about it arrive within this time. */
 #define EVIDENCE_MS (2 * HF_PARTIAL_REPORTS_MS)
 
@@ -49,7 +50,7 @@ void hf_partial_ring(struct hf_partial *partial, const struct hf_state *state,
         partial->failed_joins += is_new;
     if (!same_nodes || is_new)
         partial->disturbed_ms = same_nodes ? now_ms : 0;
-    if (!same_nodes || !partial->first_ms)
+    if (!same_nodes || !partial->first_ms || (is_new && now_ms > partial->ring_ms + CALM_MS))
         partial->first_ms = partial->disturbed_ms;
     if (quorum->quorate && (is_new || !partial->last.quorate))
         hf_bridge_ring(&partial->bridge, quorum->nodes, !absent, now_ms);
@@ -131,7 +132,7 @@ static void admit_stranded(struct hf_partial *partial, const struct hf_state *st
 
 /* A node's links come up one after another, so its first attempts to join can fail on a healthy
  * network. Ignoring it then would stall the ring that it is about to join. A node that
- * fails again later gets no such allowance. */
+ * keeps failing gets no such allowance. */
 static uint64_t returning(const struct hf_partial *partial)
 {
     uint64_t nodes = 0;

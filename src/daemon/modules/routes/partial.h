@@ -41,7 +41,7 @@ struct hf_partial {
     struct hf_event_quorum last;
     uint64_t ring_ms;      /* when that ring formed */
     uint64_t disturbed_ms; /* when it last formed again with the same nodes; 0 = it has not */
-    uint64_t first_ms;     /* when it first did so */
+    uint64_t first_ms;     /* when it first did so after a calm period */
     unsigned failed_joins;
     unsigned pause_ms; /* the last one after such joins; 0 after a ring with all nodes */
     struct hf_partial_report reports[HF_NODES_MAX];
