@@ -152,14 +152,15 @@ class Case(unittest.TestCase):
         self.db.data, self.db.extra = data, extra
         self.db.start()
 
-    def promote(self, before="true", mode="fast"):
+    def promote(self, before="true", mode="fast", look=True):
         """Starts a new PostgreSQL timeline."""
         self.db.run(Postgres.bindir / "pg_ctl", "stop", "-m", mode, "-D", self.db.data)
         self.db.stop()
         self.db.run("sh", "-c", f"cd {self.db.data}; touch standby.signal; {before}")
         self.db.start()
         self.sql("SELECT pg_promote()")
-        self.db.attempt("look")     # as the daemon does; otherwise the archiver waits 15 s for its settings
+        if look:    # as the daemon does; otherwise the archiver waits 15 s for its settings
+            self.db.attempt("look")
 
     def expect_no_takeover(self, words):
         owner = (HOME / "writers.json").read_text()

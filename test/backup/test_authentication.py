@@ -424,15 +424,18 @@ class Postgresql(Common):
         self.back_up()
         self.assertEqual(self.outcome(), (1, []))
 
-    def test_new_backup_does_not_need_a_former_key(self):
-        self.back_up()
-        self.promote()
-        self.commit()
+    def replace_key(self):
         with KEY.open("a") as file:
             file.write(key := new_key())
         self.job("look")
         self.back_up()
         KEY.write_text(key)
+
+    def test_new_backup_does_not_need_a_former_key(self):
+        self.back_up()
+        self.promote()
+        self.commit()
+        self.replace_key()
         self.assertEqual(self.outcome(), (1, []))
 
     def test_archiver_has_only_the_tag_key_of_its_instance(self):
@@ -520,6 +523,16 @@ class DirectoryMariaDB(Common, Case):
 
 
 class BucketPostgres(Postgresql, Bucket):
+    def test_history_file_from_a_batch_gets_the_new_key(self):
+        self.back_up()
+        self.promote(look=False)
+        self.insert()
+        self.sql("SELECT pg_switch_wal()")
+        self.job("look")
+        self.job("flush")
+        self.replace_key()
+        self.assertEqual(self.outcome(), (1, []))
+
     def test_archiving_beside_older_files_does_not_read_the_record(self):
         self.older_repository()
         self.db.extra["authenticated"] = True

@@ -161,8 +161,10 @@ static int compare(struct hf_ship *ship, const char *directory, const struct ent
     if (encoded ? (uint64_t)found.st_size != stored.bytes
                 : hf_archive_trust(ship, path.text) == HF_TRUST_REFUSED)
         return 0;
+    bool has_key = !hf_access_encrypts() ||
+                   (stored.tag[0] && strcmp(stored.key, hf_access_key_id().text) == 0);
     if (encoded && was_in_last_batch(ship, entry, stored.file))
-        return 1;
+        return has_key;
     json_auto_t *ours = hf_ship_checksum(entry->path);
     json_auto_t *plain = ours && !encoded ? hf_repo_checksum(path.text) : NULL;
     if (!ours || (!encoded && !plain))
@@ -170,8 +172,7 @@ static int compare(struct hf_ship *ship, const char *directory, const struct ent
                             hf_repo_strerror(errno));
     const char *theirs = encoded ? stored.content : hf_json_text(plain, "sha256");
     if (strncmp(hf_json_text(ours, "sha256"), theirs, strlen(theirs)) == 0)
-        return !hf_access_encrypts() ||
-               (stored.tag[0] && strcmp(stored.key, hf_access_key_id().text) == 0);
+        return has_key;
     (void)hf_ship_fail(ship, "%s " HF_SHIP_EXISTS, path.text);
     return -EEXIST;
 }
