@@ -533,6 +533,15 @@ class BucketPostgres(Postgresql, Bucket):
         self.replace_key()
         self.assertEqual(self.outcome(), (1, []))
 
+    def test_backup_fails_if_the_history_file_keeps_a_former_key(self):
+        self.back_up()
+        self.promote()
+        self.commit()
+        self.fail_at(r"PUT .*\.history", status=403)
+        with self.assertRaisesRegex(AssertionError, "AccessDenied"):
+            self.replace_key()
+        self.assertEqual(len(self.bases()), 1)
+
     def test_archiving_beside_older_files_does_not_read_the_record(self):
         self.older_repository()
         self.db.extra["authenticated"] = True

@@ -8,9 +8,11 @@
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include <libpq-fe.h>
 
+#include "base/theirs.h"
 #include "driver/engines/postgresql/shipper.h"
 #include "driver/ship/stream.h"
 
@@ -186,8 +188,9 @@ static int check_history(struct hf_ship *ship)
         hf_ship_path("%s/pg_wal/%08X.history", ship->data, (unsigned)hf_json_int(point, "line"));
     bool archived =
         hf_archive_has(ship, hf_postgresql_stored_name(ship, point, basename(history.text)).text);
-    return archived && !ship->by_commands && hf_postgresql_put(ship, history.text) == -EEXIST ? -EIO
-                                                                                              : 0;
+    if (!archived || ship->by_commands || hf_theirs_access(ship->user, history.text, F_OK) != 0)
+        return 0;
+    return hf_postgresql_put(ship, history.text) < 0 ? -EIO : 0;
 }
 
 int hf_postgresql_base(struct hf_ship *ship, const char *directory, json_t *manifest)
