@@ -15,6 +15,7 @@ import unittest
 from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "lab"))
+from key_changes import KeyChanges  # noqa: E402
 from repository_case import COUNT, HOME, KEY, ROOT, SOURCE, STORE, Case, flip, new_key, tagged  # noqa: E402
 from support.standalone import MariaDB, Postgres, isolate, wait_until  # noqa: E402
 from test_transfers import Bucket  # noqa: E402
@@ -392,7 +393,7 @@ class Common:
         self.assertEqual(self.planned()[1], [])
 
 
-class Postgresql(Common):
+class Postgresql(Common, KeyChanges):
     def test_forged_configuration_file_is_not_restored(self):
         self.back_up()
         self.sql("ALTER SYSTEM SET work_mem = '77MB'")
@@ -424,20 +425,6 @@ class Postgresql(Common):
         self.back_up()
         self.assertEqual(self.outcome(), (1, []))
 
-    def replace_key(self):
-        with KEY.open("a") as file:
-            file.write(key := new_key())
-        self.job("look")
-        self.back_up()
-        KEY.write_text(key)
-
-    def test_new_backup_does_not_need_a_former_key(self):
-        self.back_up()
-        self.promote()
-        self.commit()
-        self.replace_key()
-        self.assertEqual(self.outcome(), (1, []))
-
     def test_archiver_has_only_the_tag_key_of_its_instance(self):
         self.mark("new", self.back_up())
         self.job("tidy")
@@ -459,6 +446,9 @@ class Postgresql(Common):
 
 class DirectoryPostgres(Postgresql, Case):
     remote = False
+
+    def test_plain_backup_needs_no_key_after_encryption_is_turned_off(self):
+        self.turn_encryption_off(encoded=False)
 
     def test_added_plain_log_is_neither_restored_nor_compared(self):
         self.back_up()

@@ -119,8 +119,8 @@ static bool conflict(const struct hf_stored *a, const struct hf_stored *b)
            (a->trust == HF_TRUST_NO_KEY) == (b->trust == HF_TRUST_NO_KEY);
 }
 
-/* The earliest of the most trusted files counts. A repeated upload replaces one that has the wrong
- * size. Returns 1, 0 or a negative errno. */
+/* The earliest of the most trusted files counts, and without a key, an unencrypted one. A repeated
+ * upload replaces one that has the wrong size. Returns 1, 0 or a negative errno. */
 static int find(const struct hf_ship *ship, const char *directory, const char *name,
                 struct hf_stored *ret)
 {
@@ -144,7 +144,8 @@ static int find(const struct hf_ship *ship, const char *directory, const char *n
         bool replaces = !found || !is_whole(ship, found, ret);
         if (!replaces && is_whole(ship, file, &other)) {
             other.twice = ret->twice = ret->twice || conflict(ret, &other);
-            replaces = other.trust > ret->trust;
+            replaces =
+                other.trust > ret->trust || (!hf_access_encrypts() && ret->key[0] && !other.key[0]);
         }
         if (replaces) {
             *ret = other;

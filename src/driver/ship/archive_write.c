@@ -146,8 +146,8 @@ static bool was_in_last_batch(const struct hf_ship *ship, const struct entry *en
     return hf_json_is(versions, file, version_of(entry).text);
 }
 
-/* Returns 1 if the file is in the archive with a tag of the current key, 0 if not, or a negative
- * errno. */
+/* Returns 1 if the file is in the archive with a tag of the current key, or unencrypted if there is
+ * no key. Otherwise returns 0 or a negative errno. */
 static int compare(struct hf_ship *ship, const char *directory, const struct entry *entry)
 {
     struct hf_stored stored;
@@ -161,8 +161,9 @@ static int compare(struct hf_ship *ship, const char *directory, const struct ent
     if (encoded ? (uint64_t)found.st_size != stored.bytes
                 : hf_archive_trust(ship, path.text) == HF_TRUST_REFUSED)
         return 0;
-    bool has_key = !hf_access_encrypts() ||
-                   (stored.tag[0] && strcmp(stored.key, hf_access_key_id().text) == 0);
+    bool has_key = hf_access_encrypts()
+                       ? stored.tag[0] && strcmp(stored.key, hf_access_key_id().text) == 0
+                       : !stored.key[0];
     if (encoded && was_in_last_batch(ship, entry, stored.file))
         return has_key;
     json_auto_t *ours = hf_ship_checksum(entry->path);

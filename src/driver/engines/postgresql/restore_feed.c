@@ -9,6 +9,7 @@
 #include <poll.h>
 #include <signal.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
@@ -82,6 +83,21 @@ static void begin_chain(struct hf_ship *ship, struct hf_postgresql_feed *feed, c
     hf_archive_prefetch(ship, feed->chain, 0);
 }
 
+/* A history file never expires, so it can outlive its key. The cut's own is in pg_wal already, and
+ * of a later one the server asks only whether it exists. Returns whether there is a file to give.
+ */
+static bool replace_history(struct hf_ship *ship, const struct hf_postgresql_feed *feed,
+                            const char *name)
+{
+    ship->error.text[0] = '\0';
+    if (strtoull(name, NULL, 16) <= hf_json_uint(feed->cut, "line"))
+        return false;
+    int fd = hf_theirs_open(ship->user, hf_ship_path(DIRECTORY "/asked", ship->into).text,
+                            O_WRONLY | O_CREAT | O_TRUNC, 0600);
+    hf_ship_close(&fd);
+    return true;
+}
+
 int hf_postgresql_feed_serve(struct hf_ship *ship, struct hf_postgresql_feed *feed,
                              uint64_t until_ms)
 {
@@ -103,7 +119,9 @@ int hf_postgresql_feed_serve(struct hf_ship *ship, struct hf_postgresql_feed *fe
     bool ready = stored && strcmp(feed->ready.text, name.text) == 0;
     if (stored && !ready)
         r = fetch(ship, feed, name.text, "asked");
-    if (r < 0) {
+    if (r == -ENOKEY && strstr(request, ".history")) {
+        stored = replace_history(ship, feed, request);
+    } else if (r < 0) {
         (void)kill(ship->server, SIGQUIT);
         return r;
     }

@@ -188,8 +188,12 @@ static int check_history(struct hf_ship *ship)
         hf_ship_path("%s/pg_wal/%08X.history", ship->data, (unsigned)hf_json_int(point, "line"));
     bool archived =
         hf_archive_has(ship, hf_postgresql_stored_name(ship, point, basename(history.text)).text);
-    if (!archived || ship->by_commands || hf_theirs_access(ship->user, history.text, F_OK) != 0)
+    if (ship->by_commands)
         return 0;
+    if (!archived || hf_theirs_access(ship->user, history.text, F_OK) != 0)
+        return errno == ENOENT ? 0
+                               : hf_ship_fail(ship, "cannot check %s: %s", basename(history.text),
+                                              hf_repo_strerror(errno));
     return hf_postgresql_put(ship, history.text) < 0 ? -EIO : 0;
 }
 

@@ -188,6 +188,8 @@ int hf_postgresql_archive_conflicts(struct hf_ship *ship, uint32_t timeline, uin
                        sizeof(local)) < 0)
         return 0;
     int fd = hf_archive_open(ship, HF_ARCHIVE_LOG, stored.text);
+    if (fd == -ENOKEY)
+        return fd;
     ssize_t length = fd < 0 ? -1 : pread(fd, archived, sizeof(archived) - 1, 0);
     hf_ship_close(&fd);
     if (length < 0)
@@ -224,7 +226,8 @@ int hf_postgresql_check_continuation(struct hf_ship *ship, const json_t *names)
             continue;
         int r = timeline > own ? has_history(ship, timeline, system, &stored)
                                : is_taken(ship, timeline, system);
-        if (r != 0)
+        /* This cluster will never write on an earlier timeline, whose key may be gone. */
+        if (r != 0 && !(r == -ENOKEY && timeline < own))
             return r < 0 ? r
                          : hf_ship_fail(ship,
                                         "another cluster has archived timeline %u, which this "
