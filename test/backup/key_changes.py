@@ -1,6 +1,7 @@
 """PostgreSQL's history files never expire, so they outlive a key. test_authentication.py runs these tests."""
 
 import json
+import re
 from pathlib import Path
 
 from repository_case import HOME, KEY, new_key
@@ -48,3 +49,14 @@ class KeyChanges:
         report, = json.loads(done.stdout)["instances"]
         self.assertEqual([path.name for path in Path(report["folder"]).glob("data/pg_wal/*.history")],
                          ["00000003.history"])
+
+    def test_history_file_with_an_unknown_key_cannot_claim_a_promotion(self):
+        self.back_up()
+        self.commit()
+        with self.other_cluster():
+            self.job("look")
+            self.commit()
+            fork = (self.db.data / "pg_wal/00000002.history").read_text().split()[1].split("/")[1]
+        history, = HOME.glob("log/00000002.history*")
+        history.rename(history.with_name(re.sub(r"-n-\w{8}\.zst", f"-p1_{fork}-unknown0.zst", history.name)))
+        self.refused("latest", "00000002.history", "that key is not in")

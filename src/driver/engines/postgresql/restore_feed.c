@@ -83,14 +83,27 @@ static void begin_chain(struct hf_ship *ship, struct hf_postgresql_feed *feed, c
     hf_archive_prefetch(ship, feed->chain, 0);
 }
 
-/* A history file never expires, so it can outlive its key. The cut's own is in pg_wal already, and
- * of a later one the server asks only whether it exists. Returns whether there is a file to give.
- */
+static uint64_t timeline_of(const char *name)
+{
+    return strtoull(hf_ship_path("%.8s", name).text, NULL, 16);
+}
+
+/* A history file never expires, so it can outlive its key. Only those of the promotions since the
+ * base backup are needed, because nothing else shows that those promotions are genuine. */
+static bool is_dispensable(const struct hf_postgresql_feed *feed, const char *name)
+{
+    return strstr(name, ".history") &&
+           (timeline_of(name) <= timeline_of(hf_json_text(feed->cut, "first")) ||
+            timeline_of(name) > hf_json_uint(feed->cut, "line"));
+}
+
+/* The cut's own history is in pg_wal already, and of a later one the server asks only whether it
+ * exists. Returns whether there is a file to give. */
 static bool replace_history(struct hf_ship *ship, const struct hf_postgresql_feed *feed,
                             const char *name)
 {
     ship->error.text[0] = '\0';
-    if (strtoull(name, NULL, 16) <= hf_json_uint(feed->cut, "line"))
+    if (timeline_of(name) <= hf_json_uint(feed->cut, "line"))
         return false;
     int fd = hf_theirs_open(ship->user, hf_ship_path(DIRECTORY "/asked", ship->into).text,
                             O_WRONLY | O_CREAT | O_TRUNC, 0600);
@@ -119,7 +132,7 @@ int hf_postgresql_feed_serve(struct hf_ship *ship, struct hf_postgresql_feed *fe
     bool ready = stored && strcmp(feed->ready.text, name.text) == 0;
     if (stored && !ready)
         r = fetch(ship, feed, name.text, "asked");
-    if (r == -ENOKEY && strstr(request, ".history")) {
+    if (r == -ENOKEY && is_dispensable(feed, request)) {
         stored = replace_history(ship, feed, request);
     } else if (r < 0) {
         (void)kill(ship->server, SIGQUIT);
