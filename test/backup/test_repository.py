@@ -363,6 +363,7 @@ class RemotePostgres(Common, Timelines, Case):
         target = self.now()
         self.insert()
         self.job("flush")
+        (HOME / f"log/00000002.history.1-1-{'0' * 16}-4-{'0' * 16}-n-removed0.zst.age").write_text("gone")
         work = self.follow_manual("PostgreSQL", TARGET=target)
         self.addCleanup(self.db.run, Postgres.bindir / "pg_ctl", "stop", "-m", "immediate", "-D", work / "data")
         ask = [Postgres.bindir / "psql", "-qAtX", "-h", work, "-c", f"{COUNT} WHERE NOT pg_is_in_recovery()"]
