@@ -37,10 +37,11 @@ static void measure(const struct sim_world *world, uint16_t i, struct hf_member_
     const struct sim_member *member = &world->family->member[i];
     uint8_t n = (uint8_t)(i - 1);
     own->streams = own->said & HF_SAID_PRIMARY_ANSWERS;
+    bool follows = world->family->server[n][i].role == HF_COPY_FOLLOWS;
     own->measured = own->runs && world->node[n].daemon &&
-                    world->node[n].core->local[i].copy.said & HF_SAID_IN_FORCE;
+                    (follows || world->node[n].core->local[i].copy.said & HF_SAID_IN_FORCE);
     own->faulty = own->runs && is_noticed(world, i);
-    if (world->family->server[n][i].role == HF_COPY_FOLLOWS)
+    if (follows)
         own->unreached = (uint8_t)(own->said / HF_SAID_CANNOT_REACH(0));
     own->blocked = own->said & HF_SAID_BLOCKED;
     own->unpromotable = member->half || (member->gone && !own->runs);

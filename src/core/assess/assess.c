@@ -358,7 +358,7 @@ static void assess_waits(struct hf_assessment *a)
 }
 
 /* The primary sends no reports, so only its replicas can vouch for it. The last report of a replica
- * that fails its health check may be old. */
+ * that fails its health check may be old. A replica may stream before its statistics arrive. */
 static enum hf_commits commits_by_replicas(const struct hf_assessment *a)
 {
     struct hf_commit_rule rule = hf_rule_for_commits(a->state, a->leader);
@@ -367,8 +367,9 @@ static enum hf_commits commits_by_replicas(const struct hf_assessment *a)
         const struct hf_member_evidence *own = &a->evidence.of[k];
         if (own->said & HF_SAID_PRIMARY_ANSWERS && (!own->faulty || HF_PLANTED(FAULTY_VOUCHES)))
             attached |= 1U << k;
+        bool unmeasured = state_of(a, k)->phase == HF_ONLINE && !own->measured && !own->faulty;
         if (state_of(a, k)->owner != HF_NODE_NONE &&
-            (own->streams || hf_member_is_down(a->state, a->members[k])))
+            (own->streams || unmeasured || hf_member_is_down(a->state, a->members[k])))
             possible |= 1U << k;
     }
     if (attached && hf_rule_is_met(rule, (uint8_t)attached) && !a->evidence.of[a->lead].old_rule)

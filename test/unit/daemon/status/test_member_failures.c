@@ -223,6 +223,20 @@ static void a_failsafe_primary_waits_without_a_streaming_replica(void **unused)
     assert_false(warns("commits-wait"));
 }
 
+static void a_replica_without_statistics_may_confirm_a_failsafe_primary(void **unused)
+{
+    json_auto_t *figures = json_object();
+    (void)unused;
+    use_quorum_commit();
+    state->nodes[DB1].up = false;
+    report_figure(figures, DB2, "position", 1);
+    assert_true(warns("failsafe"));
+    assert_false(warns("commits-wait"));
+    assert_int_equal(hf_status_assess(&input, slot(DB1)).commits, HF_COMMITS_UNKNOWN);
+    enter(DB3, HF_RECOVERING);
+    assert_true(warns("commits-wait"));
+}
+
 static void no_offline_is_advised_if_a_retained_member_would_be_awaited(void **unused)
 {
     (void)unused;
@@ -560,6 +574,7 @@ int main(void)
         TEST(a_replica_that_cannot_take_over_still_reports_a_blocked_port),
         TEST(a_hung_primary_is_reported_before_the_next_probe),
         TEST(a_failsafe_primary_waits_without_a_streaming_replica),
+        TEST(a_replica_without_statistics_may_confirm_a_failsafe_primary),
         TEST(no_offline_is_advised_if_a_retained_member_would_be_awaited),
         TEST(a_replica_that_lost_confirmed_log_needs_an_accepted_loss),
         TEST(a_pending_restart_delays_backup_warnings),
