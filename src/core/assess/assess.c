@@ -57,11 +57,17 @@ bool hf_member_is_down(const struct hf_state *state, uint16_t i)
     return hf_spec_is_member(spec) && !state->nodes[hf_member_node(spec)].up;
 }
 
+bool hf_waits_for_room(const struct hf_instance_state *one)
+{
+    return one->phase == HF_STRANDED && one->takeover.rejection_count == 1 &&
+           one->takeover.rejections[0].reason.code == HF_REASON_WAITS_ROOM;
+}
+
 bool hf_member_can_run(const struct hf_state *state, uint16_t i)
 {
     const struct hf_instance_state *one = &state->instances[i];
     bool given_up = one->phase == HF_STRANDED
-                        ? one->reason.code != HF_REASON_WAITS_ROOM
+                        ? !hf_waits_for_room(one)
                         : one->phase == HF_FAILED && one->owner == HF_NODE_NONE;
     return one->wanted && !given_up && !hf_member_is_down(state, i);
 }

@@ -84,5 +84,7 @@ bool hf_member_is_needed(const struct hf_state *state, uint16_t i);
 bool hf_member_is_down(const struct hf_state *state, uint16_t i);
 /* Whether the member runs, or will start without an administrator. */
 bool hf_member_can_run(const struct hf_state *state, uint16_t i);
+/* Whether it starts as soon as another instance has stopped and freed capacity. */
+bool hf_waits_for_room(const struct hf_instance_state *one);
 
 #endif

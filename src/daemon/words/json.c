@@ -1,6 +1,7 @@
 #include "daemon/words/json.h"
 
 #include "base/error.h"
+#include "core/assess/assess.h"
 #include "daemon/words/reply.h"
 
 const char *hf_name_node(const struct hf_spec *spec, uint8_t node)
@@ -65,8 +66,8 @@ enum hf_phase hf_phase_of(const struct hf_instance_state *instance)
 bool hf_gave_up(const struct hf_instance_state *instance)
 {
     enum hf_phase phase = hf_phase_of(instance);
-    if (phase == HF_STRANDED && instance->reason.code == HF_REASON_WAITS_ROOM)
-        return false; /* for a moment: another one is on its way from there */
+    if (hf_waits_for_room(instance))
+        return false;
     return phase == HF_STRANDED || (phase == HF_FAILED && instance->owner == HF_NODE_NONE);
 }
 

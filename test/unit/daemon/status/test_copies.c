@@ -343,10 +343,18 @@ static void no_site_is_demoted_that_nobody_follows(void **unused)
 static void who_waits_for_room_has_not_given_up(void **unused)
 {
     (void)unused;
-    stop(COPY, HF_STRANDED);
-    assert_true(hf_gave_up(&state->instances[COPY]));
-    state->instances[COPY].reason = hf_reason_node(HF_REASON_WAITS_ROOM, DB2);
-    assert_false(hf_gave_up(&state->instances[COPY]));
+    leave_safe_set();
+    stop(MSGBOX, HF_STRANDED);
+    assert_true(hf_gave_up(&state->instances[MSGBOX]));
+    assert_false(hf_member_can_run(state, MSGBOX));
+    HAS(warning("no-promotion"), "command", "--lose");
+    /* The core keeps the reason for the failure, and records the wait as the only rejection. */
+    struct hf_takeover *takeover = &state->instances[MSGBOX].takeover;
+    takeover->rejection_count = 1;
+    takeover->rejections[0] = (struct hf_rejection){DB2, hf_reason_node(HF_REASON_WAITS_ROOM, DB2)};
+    assert_null(warning("no-promotion"));
+    assert_false(hf_gave_up(&state->instances[MSGBOX]));
+    assert_true(hf_member_can_run(state, MSGBOX));
 }
 
 static void a_primary_that_waits_for_the_other_site(void **unused)
