@@ -18,6 +18,8 @@ static json_t *obstacle_json(const struct hf_status_input *input, uint16_t group
     if (member == HF_INSTANCE_NONE || reason.code != HF_REASON_NONE)
         return hf_json_reason(&reason, &state->spec);
     const struct hf_instance_state *now = &state->instances[member];
+    if (hf_waits_for_room(now))
+        return hf_json_reason(&now->takeover.rejections[0].reason, &state->spec);
     bool may_lead =
         hf_copy_is_standby(state, group) && !state->spec.instances[member].copies.delay_ms;
     const struct hf_assessment a = hf_status_assess(input, group);

@@ -8,6 +8,7 @@
 #include "daemon/status/copies.h"
 #include "daemon/status/members.h"
 #include "daemon/status/placement.h"
+#include "daemon/status/remedy.h"
 #include "daemon/status/said.h"
 #include "daemon/status/stale.h"
 #include "daemon/status/status.h"
@@ -395,6 +396,10 @@ static json_t *hint_json(const struct hf_status_input *input, uint16_t i)
     char hint[HF_ERROR_TEXT_MAX] = "";
     if (now->phase == HF_ONLINE)
         return json_null();
+    struct hf_strbuf HF_STRBUF_CLEANUP wait;
+    hf_strbuf_init(&wait);
+    if (hf_remedy_say_room(state, hf_group_server(state, i), &wait))
+        return hf_control_text(wait.data);
     struct hf_reason reason =
         now->stamp.refused ? hf_reason_node(HF_REASON_DATA_OLDER, now->last_owner) : now->reason;
     if (hf_copy_is_replicated(state, i) && reason.code == HF_REASON_NO_OWNER_LEFT) {

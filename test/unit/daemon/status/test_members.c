@@ -473,6 +473,27 @@ static void an_asynchronous_member_is_not_missed(void **unused)
     assert_true(json_is_false(json_object_get(member("db3"), "synchronous")));
 }
 
+static void a_wait_for_capacity_is_named_before_any_loss(void **unused)
+{
+    (void)unused;
+    const char *wait = "to stop and free capacity on db1, and will then start";
+    const struct hf_control_request request = {0};
+    use_quorum_commit();
+    enter(DB1, HF_STRANDED);
+    assert_false(why_says("free capacity"));
+    assert_non_null(strstr(str(promote(ORDERS, request), "hint"), "--lose"));
+    struct hf_takeover *takeover = &state->instances[slot(DB1)].takeover;
+    takeover->rejection_count = 1;
+    takeover->rejections[0] = (struct hf_rejection){DB1, hf_reason_node(HF_REASON_WAITS_ROOM, DB1)};
+    assert_true(why_says(wait));
+    assert_false(why_says("the member is stopped"));
+    assert_false(why_says("--lose"));
+    assert_non_null(strstr(str(promote(ORDERS, request), "hint"), wait));
+    assert_null(strstr(str(promote(ORDERS, request), "hint"), "--lose"));
+    assert_non_null(strstr(str(promote(slot(DB2), request), "text"), wait));
+    assert_non_null(strstr(str(promote(slot(DB2), request), "hint"), "--lose"));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -505,6 +526,7 @@ int main(void)
         TEST(a_member_with_a_substitute_is_not_needed),
         TEST(a_sole_member_cannot_meet_the_requirement),
         TEST(a_rebuild_is_advised_only_for_replicas),
+        TEST(a_wait_for_capacity_is_named_before_any_loss),
     };
     return cmocka_run_group_tests_name("members", tests, NULL, NULL);
 }
