@@ -190,11 +190,41 @@ static void a_wait_continues_the_report_before_it(void **unused)
     assert_int_equal(pass(POLL_MS), HF_STALL_NONE);
 }
 
+static void a_full_disk_continues_the_wait_before_it(void **unused)
+{
+    (void)unused;
+    w.log.waits = true;
+    assert_int_equal(pass(ALMOST_MS), HF_STALL_NONE);
+    w.log = (struct hf_log_sample){.reported = HF_STALL_FULL};
+    assert_int_equal(pass(UINT64_C(2) * POLL_MS), HF_STALL_FULL);
+    /* The primary's report pauses while its driver reconnects for a new commit rule. */
+    w.log = (struct hf_log_sample){.waits = true};
+    assert_int_equal(pass(POLL_MS), HF_STALL_LOG);
+    w.log = (struct hf_log_sample){.reported = HF_STALL_FULL};
+    assert_int_equal(pass(POLL_MS), HF_STALL_FULL);
+}
+
+static void a_full_disk_does_not_continue_a_harmless_wait(void **unused)
+{
+    (void)unused;
+    w.log = (struct hf_log_sample){.waits = true, .needed_ms = LONG_MS};
+    assert_int_equal(pass(LONG_MS / 2), HF_STALL_NONE);
+    w.log = (struct hf_log_sample){.reported = HF_STALL_FULL};
+    expect_after_stall_time(HF_STALL_FULL);
+    w.log = (struct hf_log_sample){.waits = true};
+    w.commits = true;
+    assert_int_equal(pass(LONG_MS), HF_STALL_NONE);
+    w.log = (struct hf_log_sample){.reported = HF_STALL_FULL};
+    assert_int_equal(pass(ALMOST_MS), HF_STALL_NONE);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup(each_symptom_counts_until_it_ends, reset),
         cmocka_unit_test_setup(a_wait_continues_the_report_before_it, reset),
+        cmocka_unit_test_setup(a_full_disk_continues_the_wait_before_it, reset),
+        cmocka_unit_test_setup(a_full_disk_does_not_continue_a_harmless_wait, reset),
         cmocka_unit_test_setup(a_full_disk_counts_unless_the_replica_is_no_better, reset),
         cmocka_unit_test_setup(an_idle_or_busy_primary_causes_no_test_write, reset),
         cmocka_unit_test_setup(arriving_commits_outweigh_symptoms, reset),

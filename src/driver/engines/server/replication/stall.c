@@ -38,8 +38,18 @@ static void end_wait(struct hf_stall *stall, uint64_t position, uint64_t now_ms)
     stall->wait_ms = 0;
 }
 
+/* A full disk explains the wait before it, unless a large transaction does. */
+static uint64_t report_start_ms(const struct hf_stall *stall, enum hf_stall_cause cause,
+                                uint64_t now_ms)
+{
+    bool continues =
+        cause == HF_STALL_FULL && stall->wait_ms && stall->wait.needed_ms <= HF_STALL_MS;
+    return continues ? later(stall->wait_ms, stall->commit_ms) : now_ms;
+}
+
 void hf_stall_note_log(struct hf_stall *stall, const struct hf_log_sample *sample, uint64_t now_ms)
 {
+    uint64_t start_ms = report_start_ms(stall, sample->reported, now_ms);
     if (stall->wait_ms && (!sample->waits || sample->position != stall->wait.position))
         end_wait(stall, sample->position, now_ms);
     if (sample->waits && !stall->wait_ms) {
@@ -50,7 +60,7 @@ void hf_stall_note_log(struct hf_stall *stall, const struct hf_log_sample *sampl
         stall->wait_ms = continues ? stall->reported_ms : now_ms;
     }
     if (!sample->reported || !stall->reported)
-        stall->reported_ms = now_ms;
+        stall->reported_ms = start_ms;
     stall->reported = sample->reported;
     stall->sampled_ms = now_ms;
 }

@@ -44,7 +44,7 @@ struct hf_stall {
     uint64_t paused_ms;  /* the end of this node's last pause */
     uint64_t excused_ms; /* until then, this node was paused or no better than the primary */
     enum hf_stall_cause reported;
-    uint64_t reported_ms; /* the first of the consecutive samples with such a report */
+    uint64_t reported_ms; /* the start of such reports, or of the wait that they continue */
     struct hf_log_sample wait;
     uint64_t wait_ms, sampled_ms;      /* the first and the latest sample of the current wait */
     uint64_t series_ms, series_end_ms; /* a series of long waits */
