@@ -108,7 +108,7 @@ static json_t *promote_unsafe(struct hf_copy_ask *ask)
         hf_strbuf_addf(&ask->text, " %s has more complete data; promote that member instead.",
                        ask->state->spec.instances[better].name);
     say_blocked_commits(ask);
-    (void)hf_remedy_say_room(ask->state, ask->leader, &ask->text);
+    hf_remedy_say_room(ask->state, ask->leader, &ask->text);
     return NULL;
 }
 
@@ -230,7 +230,7 @@ static json_t *promote_crashed(struct hf_copy_ask *ask)
 {
     hf_strbuf_addf(&ask->text, "%s is not running and might be missing %s. %s %s.", ask->name,
                    ask->loss.typed, ask->lead_name, former_fate(ask));
-    (void)hf_remedy_say_room(ask->state, ask->leader, &ask->text);
+    hf_remedy_say_room(ask->state, ask->leader, &ask->text);
     return NULL;
 }
 

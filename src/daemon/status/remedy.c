@@ -122,16 +122,16 @@ void hf_remedy_say_absent(const struct hf_assessment *a, struct hf_strbuf *hint)
                             "if they do not return.");
 }
 
-bool hf_remedy_say_room(const struct hf_state *state, uint16_t i, struct hf_strbuf *out)
+void hf_remedy_say_room(const struct hf_state *state, uint16_t i, struct hf_strbuf *out)
 {
     const struct hf_instance_state *one = &state->instances[i];
     char wait[HF_ERROR_TEXT_MAX];
-    if (!hf_waits_for_room(one))
-        return false;
+    if (!hf_waits_for_room(one) || !hf_state_has_majority(state) || hf_in_maintenance(state, i) ||
+        !state->nodes[one->takeover.rejections[0].node].up)
+        return;
     (void)hf_reason_text(&one->takeover.rejections[0].reason, &state->spec, wait, sizeof(wait));
-    hf_strbuf_addf(out, "%s%s is %s, and will then start.", out->length ? " " : "",
+    hf_strbuf_addf(out, "%s%s is %s; it starts by itself if that succeeds.", out->length ? " " : "",
                    state->spec.instances[i].name, wait);
-    return true;
 }
 
 void hf_remedy_advise(const struct hf_status_input *input, uint16_t instance,
@@ -147,8 +147,7 @@ void hf_remedy_advise(const struct hf_status_input *input, uint16_t instance,
                        hint->length ? " " : "");
         return;
     }
-    if (hf_remedy_say_room(input->state, hf_copy_leader(input->state, instance), hint))
-        return;
+    hf_remedy_say_room(input->state, hf_copy_leader(input->state, instance), hint);
     hf_strbuf_add(hint, hint->length ? " " : "");
     if (advice.verb == HF_VERB_PROMOTE && !hf_state_has_majority(input->state))
         hf_strbuf_add(hint, "An absent node might still run a primary; first make sure that it "

@@ -35,8 +35,8 @@ void hf_remedy_offer_rebuild(const struct hf_status_input *input, uint16_t repli
 /* Appends what to do while the advice is to wait for a majority. */
 void hf_remedy_say_absent(const struct hf_assessment *a, struct hf_strbuf *hint);
 
-/* If instance i waits for capacity, appends a sentence about that and returns true. */
-bool hf_remedy_say_room(const struct hf_state *state, uint16_t i, struct hf_strbuf *out);
+/* Appends a sentence if instance i is waiting for capacity and nothing else prevents its start. */
+void hf_remedy_say_room(const struct hf_state *state, uint16_t i, struct hf_strbuf *out);
 
 /* Appends the next step for a group whose primary does not serve, and any loss that it accepts. */
 void hf_remedy_advise(const struct hf_status_input *input, uint16_t instance,

@@ -398,7 +398,8 @@ static json_t *hint_json(const struct hf_status_input *input, uint16_t i)
         return json_null();
     struct hf_strbuf HF_STRBUF_CLEANUP wait;
     hf_strbuf_init(&wait);
-    if (hf_remedy_say_room(state, hf_group_server(state, i), &wait))
+    hf_remedy_say_room(state, hf_group_server(state, i), &wait);
+    if (wait.length)
         return hf_control_text(wait.data);
     struct hf_reason reason =
         now->stamp.refused ? hf_reason_node(HF_REASON_DATA_OLDER, now->last_owner) : now->reason;

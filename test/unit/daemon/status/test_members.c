@@ -476,7 +476,7 @@ static void an_asynchronous_member_is_not_missed(void **unused)
 static void a_wait_for_capacity_is_named_before_any_loss(void **unused)
 {
     (void)unused;
-    const char *wait = "to stop and free capacity on db1, and will then start";
+    const char *wait = "to stop and free capacity on db1; it starts by itself";
     const struct hf_control_request request = {0};
     use_quorum_commit();
     enter(DB1, HF_STRANDED);
@@ -489,9 +489,12 @@ static void a_wait_for_capacity_is_named_before_any_loss(void **unused)
     assert_false(why_says("the member is stopped"));
     assert_false(why_says("--lose"));
     assert_non_null(strstr(str(promote(ORDERS, request), "hint"), wait));
-    assert_null(strstr(str(promote(ORDERS, request), "hint"), "--lose"));
+    /* The other instance may never stop, so the advice stays. */
+    assert_non_null(strstr(str(promote(ORDERS, request), "hint"), "--lose"));
     assert_non_null(strstr(str(promote(slot(DB2), request), "text"), wait));
     assert_non_null(strstr(str(promote(slot(DB2), request), "hint"), "--lose"));
+    state->nodes[DB1].up = false;
+    assert_false(why_says(wait));
 }
 
 int main(void)
