@@ -232,6 +232,7 @@ static const struct directed {
     {HF_PLANT_DAMAGED_VOTE_PROVES, sim_replicated_stories},
     {HF_PLANT_DAMAGED_VOTE_REPLACES, sim_replicated_stories},
     {HF_PLANT_STRAY_COMMIT_DATES_STALL, sim_replicated_stories},
+    {HF_PLANT_ABSENT_VOTER_DATES_STALL, sim_replicated_stories},
     {HF_PLANT_IDLE_VOTER_OBJECTS, sim_replicated_stories},
     {HF_PLANT_IDLE_VOTER_IGNORED, sim_replicated_stories},
     {HF_PLANT_ONE_OBSERVER_DEPOSES, sim_replicated_stories},

@@ -175,6 +175,24 @@ static void outage_precedes_returning_voter(struct sim_world *world, unsigned va
     stall(world, 1, true, false);
 }
 
+/* The replica sees the stall at once, but can report it only when Corosync runs again. Until then,
+ * the other nodes cannot record a decision, because the primary's journal stalls too. */
+static void outage_precedes_rejoining_voter(struct sim_world *world, unsigned variant)
+{
+    uint64_t absent_ms = 14000 + 200 * variant;
+    pass(world, 12000);
+    world->family->own_network = true;
+    sim_group_stop(world, 2);
+    world->node[0].journal.busy_until = world->now + (absent_ms + 4000) * SIM_MS;
+    stall(world, 1, true, true);
+    pass(world, absent_ms);
+    expect(world, hf_copy_leader(sim_state_of(world), 0) == 1, "the failover waits for the node");
+    sim_group_start(world, 2);
+    pass(world, 8000);
+    expect_outage(world, 1, 13000);
+    stall(world, 1, true, false);
+}
+
 /* The server tries a crash recovery, and exits when that fails. */
 static void outage_precedes_exit(struct sim_world *world, unsigned variant)
 {
@@ -475,6 +493,7 @@ const struct sim_story sim_partial_stories[] = {
     {"an outage precedes the node loss", outage_precedes_node_loss, {QUORUM}},
     {"an outage precedes the exit", outage_precedes_exit, {QUORUM}},
     {"an outage precedes a returning voter", outage_precedes_returning_voter, {QUORUM}},
+    {"an outage precedes a rejoining voter", outage_precedes_rejoining_voter, {QUORUM}},
     {"a stall is tolerated", stall_is_tolerated, {QUORUM}},
     {"a stall is tolerated: two required", stall_is_tolerated, {TRIO, .required = 2}},
     {"a stall follows the primary", stall_follows_primary, {QUORUM}},

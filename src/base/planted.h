@@ -93,6 +93,7 @@
     X(DAMAGED_VOTE_REPLACES, 0, "a replica that has lost log replaces a blocked primary")          \
     X(LOST_PROMOTION_DENIED, 0, "a primary that has lost its last record counts as stopped")       \
     X(STRAY_COMMIT_DATES_STALL, 0, "an outage counts from a commit that was never acknowledged")   \
+    X(ABSENT_VOTER_DATES_STALL, 0, "an outage counts from the return of a voter")                  \
     X(IDLE_VOTER_OBJECTS, 0, "a voter without a session or commits prevents a failover")           \
     X(IDLE_VOTER_IGNORED, 0, "an idle primary is deposed although a voter reaches its port")       \
     X(SHUT_DOWN_AWAITED, 0, "a promotion waits for a node that has stopped its member and daemon") \

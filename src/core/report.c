@@ -18,6 +18,7 @@
 #include "core/operation/decide.h"
 #include "core/power.h"
 #include "core/preparation.h"
+#include "core/replication/blame.h"
 #include "core/replication/local.h"
 #include "core/report.h"
 
@@ -27,8 +28,10 @@ void hf_reports_forget(struct hf_core *core, uint8_t node)
 {
     /* Of all: a node that joins hears reports before it knows any instance. */
     for (unsigned i = 0; i < HF_INSTANCES_MAX; i++) {
-        if (core->report_node[i] == node)
+        if (core->report_node[i] == node) {
             core->report_node[i] = HF_NODE_NONE;
+            hf_blame_forget(core, (uint16_t)i);
+        }
         core->unclean[i] &= ~hf_bit(node);
         core->gave_way[i].nodes &= ~hf_bit(node);
         core->preparation[i].askers &= ~hf_bit(node);

@@ -54,6 +54,14 @@ void hf_blame_note(struct hf_core *core, uint8_t node, const struct hf_report *r
         note(core, &core->gave_way[members[k]].silent_ms, report->copy_said & HF_SAID_SILENT(k));
 }
 
+/* The next report of a replica that was out of the cluster does not show when a stall began. */
+void hf_blame_forget(struct hf_core *core, uint16_t i)
+{
+    if (core->state.instances[i].copy.role == HF_COPY_FOLLOWS &&
+        !HF_PLANTED(ABSENT_VOTER_DATES_STALL))
+        core->gave_way[i].online_ms = 0;
+}
+
 /* Reports can be missed without quorum, so that time does not count. */
 static uint64_t counted_from(const struct hf_core *core, uint64_t since_ms)
 {
@@ -155,8 +163,8 @@ static uint64_t reported_ms(const struct hf_core *core, uint16_t i)
     return core->gave_way[i].stalled_ms ? core->gave_way[i].stalled_ms : core->now_ms;
 }
 
-/* The latest report of a voter that has seen commits flow, or 0. One that started during the stall
- * has not. */
+/* The latest report of a voter that has seen commits flow, or 0. One that started or rejoined
+ * during the stall has not. */
 static uint64_t latest_witness_ms(const struct hf_replication *g)
 {
     uint64_t latest_ms = 0;

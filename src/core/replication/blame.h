@@ -45,6 +45,8 @@ bool hf_stall_is_behind_port(uint64_t said);
 
 /* Call with every report. Records since when each symptom has lasted. */
 void hf_blame_note(struct hf_core *core, uint8_t node, const struct hf_report *report);
+/* Call when the reports of the node that runs instance i are discarded. */
+void hf_blame_forget(struct hf_core *core, uint16_t i);
 
 /* What this node may report of its driver's observations. A coordinator from before format 5 does
  * not know HF_SAID_UNTESTED, so the node applies that rule for it. */
