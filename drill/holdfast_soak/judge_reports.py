@@ -58,8 +58,12 @@ def _falsely_unavailable(history: History, commits: Sequence[Commit], sample: Sa
         if sample.at - isolated[0] < history.timings.membership_s + QUORUM_LOSS_STOP_S + REPORT_S:
             return False
     # A node without a member has no evidence while no member's node takes part in the cluster.
+    # A member's node has none either if its daemon has just started, and has not yet asked its server.
     members = set(history.layout.members)
-    if sample.available is None and sample.node not in members and members <= harmed(history.harms, Harm.CLUSTER):
+    restarted = 0 <= sample.at - history.repaired < REPORT_S and any(
+        step.kind.cause == Cause.DAEMON and sample.node in step.victims for step in history.steps)
+    if (sample.available is None and (sample.node not in members or restarted)
+            and members <= harmed(history.harms, Harm.CLUSTER)):
         return False
     # Nor has a node that has just resumed, if the others had the time to drop it. Its clock ticks once a second.
     membership_s = history.timings.membership_s

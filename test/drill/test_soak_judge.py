@@ -327,6 +327,15 @@ class Status(Case):
         self.rejects(saying(played("udp-blocked/db1", layout=PAIR), 130, 131, available=None, node="db3"),
                      "wrong-status")
 
+    def test_a_daemon_that_has_just_started(self):
+        history, soon = played("stop-holdfastd/db2 udp-blocked/db1", layout=PAIR), (REPAIRED, REPAIRED + 1)
+        self.accepts(saying(history, *soon, available=None, node="db2"))
+        self.rejects(saying(history, *soon, available=False, node="db2"), "wrong-status")
+        self.rejects(saying(history, *soon, available=None, node="db1"), "wrong-status")
+        self.rejects(saying(history, REPAIRED, REPAIRED + 3, available=None, node="db2"), "wrong-status")
+        self.rejects(saying(played("stop-holdfastd/db2", layout=PAIR), *soon, available=None, node="db2"),
+                     "wrong-status")
+
     def test_a_node_that_has_just_resumed(self):
         history = played("freeze/db3")
         self.accepts(saying(history, REPAIRED, REPAIRED + 1, available=None))
