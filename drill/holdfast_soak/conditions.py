@@ -14,8 +14,9 @@ from typing import NamedTuple
 
 from .cluster import SoakCluster, Status
 from .sessions import MARIADB, MYSQL, POSTGRESQL, SqlError
+from holdfast_lab import wait_until
 from support import faults
-from support.replicated import ADDRESS
+from support.replicated import ADDRESS, DEADLINE_S
 
 STRAY = "settings.bak"
 ARCHIVE_OUTAGE = "archive-outage"
@@ -78,8 +79,12 @@ def archive_outage(cluster: SoakCluster) -> Iterator[None]:
 @contextmanager
 def slow_replay(cluster: SoakCluster) -> Iterator[None]:
     """The replica that the faults call `replica` needs about 5 s for the WAL that it has just received."""
-    with faults.slowed(cluster.lab, cluster.layout.others(cluster.primary())[0], "postgres: .*startup", "pread64", 4):
-        cluster.sql("SELECT pg_logical_emit_message(true, '', repeat('x', 10000000))")
+    replica = cluster.layout.others(cluster.primary())[0]
+    with faults.slowed(cluster.lab, replica, "postgres: .*startup", "pread64", 4):
+        end = cluster.sql("SELECT pg_logical_emit_message(true, '', repeat('x', 10000000))")[0][0]
+        # The other replica may have confirmed the commit. PostgreSQL reads an incomplete record several times.
+        wait_until(lambda: cluster.sql(f"SELECT 1 WHERE pg_last_wal_receive_lsn() >= '{end}'", node=replica),
+                   DEADLINE_S, f"{replica} has received the record")
         yield
 
 
