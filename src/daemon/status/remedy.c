@@ -130,8 +130,8 @@ void hf_remedy_say_room(const struct hf_state *state, uint16_t i, struct hf_strb
         !state->nodes[one->takeover.rejections[0].node].up)
         return;
     (void)hf_reason_text(&one->takeover.rejections[0].reason, &state->spec, wait, sizeof(wait));
-    hf_strbuf_addf(out, "%s%s is %s; it starts by itself if that succeeds.", out->length ? " " : "",
-                   state->spec.instances[i].name, wait);
+    hf_strbuf_addf(out, "%s%s is %s; it starts automatically if that succeeds.",
+                   out->length ? " " : "", state->spec.instances[i].name, wait);
 }
 
 void hf_remedy_advise(const struct hf_status_input *input, uint16_t instance,
@@ -141,13 +141,13 @@ void hf_remedy_advise(const struct hf_status_input *input, uint16_t instance,
     hf_strbuf_init(&command);
     const struct hf_assessment a = hf_status_assess(input, instance);
     const struct hf_advice advice = hf_advise_promotion(&a);
-    if (hf_operation_locking(input->state, instance) &&
-        hf_is_held(input->state, hf_copy_leader(input->state, instance))) {
+    uint16_t leader = hf_copy_leader(input->state, instance);
+    if (hf_operation_locking(input->state, instance) && hf_is_held(input->state, leader)) {
         hf_strbuf_addf(hint, "%sAn operation has stopped it; run: holdfast operation follow",
                        hint->length ? " " : "");
         return;
     }
-    hf_remedy_say_room(input->state, hf_copy_leader(input->state, instance), hint);
+    hf_remedy_say_room(input->state, leader, hint);
     hf_strbuf_add(hint, hint->length ? " " : "");
     if (advice.verb == HF_VERB_PROMOTE && !hf_state_has_majority(input->state))
         hf_strbuf_add(hint, "An absent node might still run a primary; first make sure that it "
@@ -171,6 +171,12 @@ void hf_remedy_advise(const struct hf_status_input *input, uint16_t instance,
     else if (hf_remedy_any_has(input, instance, HF_REMEDY_FULL))
         hf_strbuf_add(hint, "No member can be promoted while its disk is full. Enlarge the disks, "
                             "or delete files that do not belong to the database.");
+    else if (input->state->instances[leader].copy.role == HF_COPY_PRIMARY &&
+             !hf_member_is_down(input->state, leader))
+        hf_strbuf_addf(hint,
+                       "No replica can be promoted. Wait for %s to start, or repair it. Restore a "
+                       "backup only if its data is lost.",
+                       input->state->spec.instances[leader].name);
     else
         hf_strbuf_add(hint, "No running node has a complete copy of the database. Bring back a "
                             "node that has one, or restore a backup.");

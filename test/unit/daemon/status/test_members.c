@@ -476,7 +476,7 @@ static void an_asynchronous_member_is_not_missed(void **unused)
 static void a_wait_for_capacity_is_named_before_any_loss(void **unused)
 {
     (void)unused;
-    const char *wait = "to stop and free capacity on db1; it starts by itself";
+    const char *wait = "to stop and free capacity on db1; it starts automatically";
     const struct hf_control_request request = {0};
     use_quorum_commit();
     enter(DB1, HF_STRANDED);
@@ -495,6 +495,26 @@ static void a_wait_for_capacity_is_named_before_any_loss(void **unused)
     assert_non_null(strstr(str(promote(slot(DB2), request), "hint"), "--lose"));
     state->nodes[DB1].up = false;
     assert_false(why_says(wait));
+}
+
+/* A primary that is starting, or waiting to start, still has every commit. */
+static void a_restore_is_not_advised_while_the_primary_can_start(void **unused)
+{
+    (void)unused;
+    const enum hf_phase phases[] = {HF_STRANDED, HF_RECOVERING};
+    const struct hf_control_request request = {0};
+    become_healthy();
+    lose(DB2);
+    lose(DB3);
+    for (unsigned k = 0; k < sizeof(phases) / sizeof(phases[0]); k++) {
+        enter(DB1, phases[k]);
+        const char *hint = str(promote(ORDERS, request), "hint");
+        assert_null(strstr(hint, "No running node has a complete copy"));
+        assert_non_null(strstr(hint, "Wait for orders@db1 to start, or repair it"));
+    }
+    lose(DB1);
+    assert_non_null(
+        strstr(str(promote(ORDERS, request), "hint"), "No running node has a complete copy"));
 }
 
 int main(void)
@@ -530,6 +550,7 @@ int main(void)
         TEST(a_sole_member_cannot_meet_the_requirement),
         TEST(a_rebuild_is_advised_only_for_replicas),
         TEST(a_wait_for_capacity_is_named_before_any_loss),
+        TEST(a_restore_is_not_advised_while_the_primary_can_start),
     };
     return cmocka_run_group_tests_name("members", tests, NULL, NULL);
 }
