@@ -171,15 +171,10 @@ void hf_remedy_advise(const struct hf_status_input *input, uint16_t instance,
     else if (hf_remedy_any_has(input, instance, HF_REMEDY_FULL))
         hf_strbuf_add(hint, "No member can be promoted while its disk is full. Enlarge the disks, "
                             "or delete files that do not belong to the database.");
-    else if (input->state->instances[leader].copy.role == HF_COPY_PRIMARY &&
-             !hf_member_is_down(input->state, leader))
-        hf_strbuf_addf(hint,
-                       "No replica can be promoted. Wait for %s to start, or repair it. Restore a "
-                       "backup only if its data is lost.",
-                       input->state->spec.instances[leader].name);
     else
-        hf_strbuf_add(hint, "No running node has a complete copy of the database. Bring back a "
-                            "node that has one, or restore a backup.");
+        hf_strbuf_add(hint, "No member can be promoted now. Unless the last primary is already "
+                            "starting, start or repair it, or bring back a node that has a "
+                            "replica. Restore a backup only if the data of all members is lost.");
 }
 
 bool hf_remedy_set(const struct hf_status_input *input, json_t *warning, struct hf_advice advice)

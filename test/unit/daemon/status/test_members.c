@@ -497,24 +497,28 @@ static void a_wait_for_capacity_is_named_before_any_loss(void **unused)
     assert_false(why_says(wait));
 }
 
-/* A primary that is starting, or waiting to start, still has every commit. */
-static void a_restore_is_not_advised_while_the_primary_can_start(void **unused)
+static void assert_restore_is_the_last_resort(void)
+{
+    const char *hint = str(promote(ORDERS, (struct hf_control_request){0}), "hint");
+    assert_non_null(strstr(hint, "Unless the last primary is already starting, start or repair"));
+    assert_non_null(strstr(hint, "bring back a node that has a replica"));
+    assert_non_null(strstr(hint, "Restore a backup only if the data of all members is lost"));
+}
+
+/* A primary that is not running, or an absent replica, can have commits that no backup has. */
+static void a_restore_is_advised_only_if_all_data_is_lost(void **unused)
 {
     (void)unused;
-    const enum hf_phase phases[] = {HF_STRANDED, HF_RECOVERING};
-    const struct hf_control_request request = {0};
+    const enum hf_phase phases[] = {HF_STRANDED, HF_RECOVERING, HF_FAILED};
     become_healthy();
     lose(DB2);
     lose(DB3);
     for (unsigned k = 0; k < sizeof(phases) / sizeof(phases[0]); k++) {
         enter(DB1, phases[k]);
-        const char *hint = str(promote(ORDERS, request), "hint");
-        assert_null(strstr(hint, "No running node has a complete copy"));
-        assert_non_null(strstr(hint, "Wait for orders@db1 to start, or repair it"));
+        assert_restore_is_the_last_resort();
     }
     lose(DB1);
-    assert_non_null(
-        strstr(str(promote(ORDERS, request), "hint"), "No running node has a complete copy"));
+    assert_restore_is_the_last_resort();
 }
 
 int main(void)
@@ -550,7 +554,7 @@ int main(void)
         TEST(a_sole_member_cannot_meet_the_requirement),
         TEST(a_rebuild_is_advised_only_for_replicas),
         TEST(a_wait_for_capacity_is_named_before_any_loss),
-        TEST(a_restore_is_not_advised_while_the_primary_can_start),
+        TEST(a_restore_is_advised_only_if_all_data_is_lost),
     };
     return cmocka_run_group_tests_name("members", tests, NULL, NULL);
 }
