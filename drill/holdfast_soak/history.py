@@ -31,6 +31,7 @@ class Step(NamedTuple):
     began: float
     lasting: bool = True        # it stays in effect until History.repaired
     alone_s: float = 0          # how long it was the only fault in effect
+    took_s: float = 0           # how long the lab needed to inject it
 
     @property
     def kind(self) -> Kind:

@@ -103,7 +103,9 @@ def _length(history: History, failover: Change, record: Json) -> Iterator[str]:
     # The clients can need more time to reconnect, which Holdfast does not count.
     least = max(min(seen, (record["time_ms"] + record["blocked_ms"]) / 1000 - last), seen - RECONNECT_S)
     if steps:       # Nor can it count a slow commit before the fault.
-        least -= max(0, steps[0].began - last)
+        # The lab's power cut disconnects the clients first, and the disk heartbeat last.
+        partly_s = steps[0].took_s if history.layout.shared and steps[0].name == "power-cut" else 0
+        least -= max(0, steps[0].began + partly_s - last)
     most = seen + min(max(1, seen / 4), 2)
     if any(step.kind.gradual for step in steps):
         most += max(0, last - steps[0].began)

@@ -227,7 +227,7 @@ class Round:
                 if len(steps) == 1 and node == victims[0]:
                     raise
                 self._note(f"an earlier fault has removed the target: {error}")
-        steps[-1] = steps[-1]._replace(lasting=lasting)
+        steps[-1] = steps[-1]._replace(lasting=lasting, took_s=time.time() - steps[-1].began)
 
     def _await_reaction(self, server: int, attended: bool) -> None:
         history = self.history

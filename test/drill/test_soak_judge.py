@@ -380,6 +380,15 @@ class Outages(Case):
         self.accepts(reporting(played("power-cut/db1", 2.4, "db2", at=FAULT - 0.8), outage_ms=1200))
         self.rejects(reporting(played("power-cut/db1", 2.4, "db2"), outage_ms=1200), "wrong-outage")
 
+    def test_a_disk_heartbeat_lasts_until_the_power_cut_is_complete(self):
+        def slowly(fault, layout, took_s, outage_ms):
+            history = played(fault, 3.8, "db2", layout)
+            return reporting(replace(history, steps=[history.steps[0]._replace(took_s=took_s)]), outage_ms=outage_ms)
+        self.accepts(slowly("power-cut/db1", SHARED, 1.1, 2700))
+        for wrong in (slowly("power-cut/db1", SHARED, 0.1, 2700), slowly("power-cut/db1", SHARED, 1.1, 1800),
+                      slowly("power-cut/db1", THREE, 1.1, 2700), slowly("unplug/db1", SHARED, 1.1, 2700)):
+            self.rejects(wrong, "wrong-outage")
+
     def test_the_time_to_reconnect_does_not_count(self):
         history = played("power-cut/db1", 2.4, "db2")
         self.accepts(reporting(history, time_ms=100_400, outage_ms=400))
