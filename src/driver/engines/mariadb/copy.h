@@ -38,6 +38,9 @@
 
 /* A logged statement that changes nothing. Unlike DDL, it blocks no backup while it waits. */
 #define HF_MARIADB_PROOF "FLUSH /* holdfast_proof */ QUERY CACHE"
+/* MariaDB counts the proof as unacknowledged if the binary log rotates while it waits. The proof
+ * and the archiver's rotation therefore both take this lock, but proceed after a timeout. */
+#define HF_MARIADB_ROTATION_LOCK "'holdfast_rotation'"
 
 /* Makes a query of information_schema.tables skip a table whose DDL waits for the replica. */
 #define HF_MARIADB_SKIP_LOCKED HF_SQL("SET STATEMENT lock_wait_timeout = 1 FOR", "")

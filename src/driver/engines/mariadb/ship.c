@@ -301,7 +301,9 @@ static int switch_file(struct hf_ship *ship, json_t *record, bool *ret_changed)
     hf_ship_set_text(record, "state", hf_ship_cell(rows, 0, 0));
     hf_ship_set_number(record, "switched_ms", now_ms);
     *ret_changed = true;
+    (void)hf_mariadb_ship_ask(ship, "DO GET_LOCK(" HF_MARIADB_ROTATION_LOCK ", 10)", NULL);
     r = hf_mariadb_ship_ask(ship, "FLUSH LOCAL BINARY LOGS", NULL);
+    (void)hf_mariadb_ship_ask(ship, "DO RELEASE_LOCK(" HF_MARIADB_ROTATION_LOCK ")", NULL);
     return r < 0 ? r : find_log(ship);
 }
 

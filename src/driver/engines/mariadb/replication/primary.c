@@ -246,7 +246,10 @@ static void prove(struct lead *lead, uint64_t until_ms)
     }
     if (lead->probe.state == HF_MARIADB_CLOSED) {
         lead->unacked = lead->facts[UNACKED];
-        if (!hf_mariadb_do(&lead->probe, lead->request, "SET sql_log_bin = 1", until_ms + ASK_MS))
+        if (!hf_mariadb_do(&lead->probe, lead->request,
+                           "SET sql_log_bin = 1, @held = GET_LOCK(" HF_MARIADB_ROTATION_LOCK
+                           ", 0.1)",
+                           until_ms + ASK_MS))
             return;
     }
     enum hf_answer answer =

@@ -4,6 +4,7 @@
 #include "driver/engines/mariadb/copy_loss.h"
 #include "driver/engines/mariadb/copy_rebuild.h"
 #include "driver/engines/mariadb/copy_rewind.h"
+#include "driver/engines/mariadb/shipper.h"
 #include "driver/engines/server/copy_previous.h"
 #include "driver/engines/server/copy_unmanaged.h"
 #include "test_driver_mariadb_rejoin.h"
@@ -122,6 +123,51 @@ static void the_drivers_own_commit_is_no_obstacle(void **state)
     fail_over();
     start_replica(HF_DATA_REWIND);
     assert_true(hf_mariadb_has_file(&replica.engine, KEPT));
+    synchronize();
+}
+
+#define UNACKNOWLEDGED                                                                             \
+    "SELECT variable_value FROM information_schema.global_status WHERE variable_name = "           \
+    "'RPL_SEMI_SYNC_MASTER_NO_TX'"
+
+/* The archiver's first round on a server rotates the binary log. */
+static int archive(void *user, int fd)
+{
+    (void)user;
+    (void)fd;
+    struct hf_ship ship;
+    hf_ship_init(&ship, json_pack("{s:s, s:s, s:s, s:s, s:s, s:s}", "type", "mariadb", "user",
+                                  SERVER_USER, "serves", primary.instance, "data",
+                                  primary.engine.data, "way", "commands", "archive", "true"));
+    return hf_mariadb_shipper.connect(&ship) < 0 || hf_mariadb_shipper.push(&ship) < 0;
+}
+
+static void archiving_leaves_the_drivers_own_commit_acknowledged(void **state)
+{
+    (void)state;
+    const struct hf_child_spec spec = {.run = archive, .flags = HF_CHILD_TIED};
+    struct hf_ship_path count = hf_ship_path("%s", sql(&primary, UNACKNOWLEDGED));
+    struct hf_ship_path rotated = hf_ship_path(
+        "SELECT variable_value > %s FROM information_schema.global_status WHERE variable_name = "
+        "'COM_FLUSH' AND NOT EXISTS (SELECT 1 FROM information_schema.processlist WHERE info LIKE "
+        "'FLUSH%%')",
+        sql(&primary, "SELECT variable_value + 1 FROM information_schema.global_status WHERE "
+                      "variable_name = 'COM_FLUSH'"));
+    pid_t frozen = hf_server_main_process(replica.instance, 0);
+    assert_true(frozen > 1);
+    assert_int_equal(kill(frozen, SIGSTOP), 0);
+    struct hf_child lead = begin_stream(&primary), archiver;
+    wait_for(&primary, WAITS, "1");
+    assert_int_equal(hf_child_spawn(&spec, &archiver), 0);
+    wait_for(&primary,
+             "SELECT COUNT(*) FROM information_schema.processlist WHERE time_ms > 200 AND "
+             "(state = 'User lock' OR info LIKE 'FLUSH%BINARY LOGS')",
+             "1");
+    assert_int_equal(kill(frozen, SIGCONT), 0);
+    wait_for(&primary, rotated.text, "1");
+    (void)hf_child_stop(&archiver);
+    (void)hf_child_stop(&lead);
+    assert_string_equal(sql(&primary, UNACKNOWLEDGED), count.text);
     synchronize();
 }
 
@@ -465,6 +511,7 @@ static int all(void)
         cmocka_unit_test(a_switchover_target_releases_waiting_commits),
         cmocka_unit_test(a_rewind_removes_only_waiting_commits),
         cmocka_unit_test(the_drivers_own_commit_is_no_obstacle),
+        cmocka_unit_test(archiving_leaves_the_drivers_own_commit_acknowledged),
         cmocka_unit_test(a_committed_transaction_needs_a_full_copy),
         cmocka_unit_test(a_replica_that_lost_relay_log_does_not_vote),
         cmocka_unit_test(a_relay_log_with_a_gap_is_fetched_again),
