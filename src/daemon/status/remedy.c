@@ -172,8 +172,8 @@ void hf_remedy_advise(const struct hf_status_input *input, uint16_t instance,
         hf_strbuf_add(hint, "No member can be promoted while its disk is full. Enlarge the disks, "
                             "or delete files that do not belong to the database.");
     else
-        hf_strbuf_add(hint, "No member can be promoted now. Unless the last primary is already "
-                            "starting, start or repair it, or bring back a node that has a "
+        hf_strbuf_add(hint, "No member can be promoted now. Start or repair the last primary, or "
+                            "wait if it is starting. You can also bring back a node that has a "
                             "replica. Restore a backup only if the data of all members is lost.");
 }
 

@@ -500,7 +500,7 @@ static void a_wait_for_capacity_is_named_before_any_loss(void **unused)
 static void assert_restore_is_the_last_resort(void)
 {
     const char *hint = str(promote(ORDERS, (struct hf_control_request){0}), "hint");
-    assert_non_null(strstr(hint, "Unless the last primary is already starting, start or repair"));
+    assert_non_null(strstr(hint, "Start or repair the last primary, or wait if it is starting"));
     assert_non_null(strstr(hint, "bring back a node that has a replica"));
     assert_non_null(strstr(hint, "Restore a backup only if the data of all members is lost"));
 }
