@@ -39,7 +39,7 @@
 /* A logged statement that changes nothing. Unlike DDL, it blocks no backup while it waits. */
 #define HF_MARIADB_PROOF "FLUSH /* holdfast_proof */ QUERY CACHE"
 /* MariaDB counts the proof as unacknowledged if the binary log rotates while it waits. The proof
- * and the archiver's rotation therefore both take this lock, but proceed after a timeout. */
+ * and hf_mariadb_ship_rotate therefore both take this lock, but proceed after a timeout. */
 #define HF_MARIADB_ROTATION_LOCK "'holdfast_rotation'"
 
 /* Makes a query of information_schema.tables skip a table whose DDL waits for the replica. */

@@ -27,73 +27,13 @@
 /* A new line begins with files of this age, because no base backup needs older ones. */
 #define RECENT_S 600
 #define PUSH_MS 10000U /* after which a push reports how far it is */
-#define OPEN_MS 60000u
-#define SETUP "SET NAMES utf8mb4, wait_timeout = 31536000," HF_SQL_TIME_LIMIT "= 0"
-#define EMPTY 4u /* bytes before a file's first event */
+#define EMPTY 4u       /* bytes before a file's first event */
 
 static struct {
     struct hf_ship_path stem;      /* of the files' paths */
     unsigned server, line, number; /* of the newest file */
     uint64_t offset;
 } log_now;
-
-/* A process works on one instance, so it has one connection. */
-static struct {
-    MYSQL *client;
-    pid_t owner;
-} session;
-
-/* Without this the server logs "Aborted connection" after every job. */
-static void disconnect(void)
-{
-    if (session.client && session.owner == getpid())
-        mysql_close(session.client);
-    session.client = NULL;
-}
-
-/* Replaces the current session only if the server accepts the new one. */
-int hf_mariadb_ship_open(struct hf_ship *ship, const char *directory, const char *database)
-{
-    struct hf_mariadb own = {.database = database};
-    while (hf_mariadb_open_at(&own, directory, hf_monotonic_ms() + OPEN_MS) == HF_ANSWER_NOT_YET)
-        continue;
-    if (!own.client) {
-        int r = hf_ship_fail(ship, "%s", own.text);
-        return own.error ? r : -ENOTCONN;
-    }
-    if (!session.owner)
-        (void)atexit(disconnect);
-    disconnect();
-    session.owner = getpid();
-    ship->connection = session.client = own.client;
-    return mysql_query(own.client, SETUP) == 0 ? 0
-                                               : hf_ship_fail(ship, "%s", mysql_error(own.client));
-}
-
-static int ask_once(struct hf_ship *ship, const char *statement, json_t *rows)
-{
-    MYSQL *client = ship->connection;
-    MYSQL_RES *result = mysql_query(client, statement) == 0 ? mysql_store_result(client) : NULL;
-    if (!result)
-        return mysql_errno(client) ? hf_ship_fail(ship, "%s", mysql_error(client)) : 0;
-    for (MYSQL_ROW row; rows && (row = mysql_fetch_row(result)) != NULL;) {
-        json_t *cells = json_array();
-        for (unsigned c = 0; c < mysql_num_fields(result); c++)
-            (void)json_array_append_new(cells, row[c] ? hf_ship_string(row[c]) : json_null());
-        (void)json_array_append_new(rows, cells);
-    }
-    mysql_free_result(result);
-    return 0;
-}
-
-int hf_mariadb_ship_ask(struct hf_ship *ship, const char *statement, json_t *rows)
-{
-    int r = ask_once(ship, statement, rows);
-    if (r == 0 || !ship->reconnects || mysql_ping(ship->connection) == 0)
-        return r;
-    r = hf_mariadb_ship_open(ship, hf_mariadb_ship_directory(ship).text, NULL);
-    return r < 0 ? r : ask_once(ship, statement, rows);
-}
 
 unsigned hf_mariadb_file_number(const char *name)
 {
@@ -301,9 +241,7 @@ static int switch_file(struct hf_ship *ship, json_t *record, bool *ret_changed)
     hf_ship_set_text(record, "state", hf_ship_cell(rows, 0, 0));
     hf_ship_set_number(record, "switched_ms", now_ms);
     *ret_changed = true;
-    (void)hf_mariadb_ship_ask(ship, "DO GET_LOCK(" HF_MARIADB_ROTATION_LOCK ", 10)", NULL);
-    r = hf_mariadb_ship_ask(ship, "FLUSH LOCAL BINARY LOGS", NULL);
-    (void)hf_mariadb_ship_ask(ship, "DO RELEASE_LOCK(" HF_MARIADB_ROTATION_LOCK ")", NULL);
+    r = hf_mariadb_ship_rotate(ship);
     return r < 0 ? r : find_log(ship);
 }
 
@@ -484,7 +422,7 @@ static int seal(struct hf_ship *ship, json_t *ret)
     json_auto_t *prepared = json_array();
     int r = hf_mariadb_ship_ask(ship, "XA RECOVER", prepared);
     if (r == 0)
-        r = hf_mariadb_ship_ask(ship, "FLUSH LOCAL BINARY LOGS", NULL);
+        r = hf_mariadb_ship_rotate(ship);
     if (r == 0)
         r = describe(ship, ret);
     if (r < 0)

@@ -38,6 +38,8 @@ struct hf_ship_path hf_mariadb_ship_directory(const struct hf_ship *ship);
 /* `directory` has the server's socket. Returns -ENOTCONN if no server answers there. */
 int hf_mariadb_ship_open(struct hf_ship *ship, const char *directory, const char *database);
 int hf_mariadb_ship_ask(struct hf_ship *ship, const char *statement, json_t *rows);
+/* Begins a new binary log. */
+int hf_mariadb_ship_rotate(struct hf_ship *ship);
 
 /* What follows the last dot of a file's name; 0 = no number. */
 unsigned hf_mariadb_file_number(const char *name);
