@@ -51,8 +51,9 @@ struct hf_driver_copy {
     /* This replica is the target of a switchover: its stream ends readers that block replay, and
      * reports every change of `applied` at once. */
     bool switchover;
-    bool gives_way;   /* this primary stops for a switchover */
-    bool needed_back; /* after that, clients would wait until it runs again */
+    bool gives_way;    /* this primary stops for a switchover */
+    bool needed_back;  /* after that, clients would wait until it runs again */
+    uint8_t successor; /* the target of that switchover, as a set of members */
     /* Of `storage: replicated`. Member 0 is the group, which has no server and the name "". */
     bool replicated;
     bool detach;    /* an election: follow nobody, and report HF_SAID_DETACHED and `position` */

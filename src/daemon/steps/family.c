@@ -126,6 +126,8 @@ void hf_family_request(const struct hf_state *state, uint8_t self, const struct 
     copy->silence = action->copy.silence;
     copy->switchover = hf_copy_switchover(state, i) != 0;
     copy->gives_way = own->turn == HF_TURN_GIVES_WAY && own->planned;
+    for (unsigned k = 0; copy->gives_way && k < copy->count; k++)
+        copy->successor |= (uint8_t)((members[k] == own->successor) << k);
     copy->needed_back = own->role == HF_COPY_PRIMARY && is_needed_back(state, i);
     copy->detach = hf_copy_is_candidate(state, i);
     copy->data = own->data;

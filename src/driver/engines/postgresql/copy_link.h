@@ -36,11 +36,13 @@ struct hf_senders {
     struct hf_sender {
         pid_t pid;
         uint64_t confirmed, due, moved_ms;
-        bool awaited, stalled;
+        bool awaited, stalled, succeeds;
         char title[HF_POSTGRESQL_TITLE_MAX];
     } of[HF_MEMBERS_MAX];
 };
 
+/* Waits until the replicas have the current WAL, or until the core must know that one lags. */
+void hf_postgresql_await_senders(struct hf_connection *own);
 /* Call before the shutdown. Takes half a second if a replica lags. */
 void hf_postgresql_list_senders(const struct hf_driver_request *request, struct hf_connection *own,
                                 struct hf_senders *ret);

@@ -2,34 +2,37 @@
  * copy_senders.c - keeps a slow or frozen replica from blocking the shutdown of its primary.
  *
  * PostgreSQL waits until every connected replica has confirmed the last record. A replica that is
- * more than 0.5 s behind is disconnected at once, unless the commit rule needs it. Any other is
- * disconnected when its WAL sender has sent nothing for 5 s. The server accepts no session by then,
- * so the position comes from the sender's process title. The other site counts as a replica: after
- * a demotion, it fetches the rest from the restarted server.
+ * more than 0.5 s behind is disconnected at once, unless the commit rule needs it or it is the
+ * target of the switchover. Any other is disconnected when its WAL sender has sent nothing for 5 s.
+ * The server accepts no session by then, so the position comes from the sender's process title. The
+ * other site counts as a replica: after a demotion, it fetches the rest from the restarted server.
  */
 #include <string.h>
 
 #include "base/clock.h"
+#include "base/cut.h"
+#include "base/family.h"
 #include "driver/engines/postgresql/copy_link.h"
 #include "driver/engines/server/pace.h"
 
 #define ASK_MS 500U
 #define POLL_MS 5U
 #define STALLED_MS 500U
+#define REPORTED_MS (3 * HF_SILENT_MS) /* for the core to learn that a replica lags */
 #define SHUTDOWN_MS 5000U
 
-enum { PID, CONFIRMED, DUE, AWAITED, FACTS };
+enum { PID, CONFIRMED, DUE, AWAITED, SUCCEEDS, FACTS };
 
-static const char question[] =
-    "SELECT concat_ws(' ', pid, coalesce(flush_lsn - '0/0', 0), "
-    "CASE WHEN pg_is_in_recovery() THEN pg_last_wal_replay_lsn() ELSE pg_current_wal_flush_lsn() "
-    "END "
-    "- '0/0', (sync_priority > 0)::int) "
-    "FROM pg_stat_get_wal_senders() JOIN pg_get_replication_slots() ON active_pid = pid "
-    "WHERE slot_name ~ '^" HF_COPY_PREFIX "([0-9]+_|site$)'";
-
-static bool read_senders(struct hf_connection *own, struct hf_senders *ret)
+static bool read_senders(struct hf_connection *own, const char *successor, struct hf_senders *ret)
 {
+    char question[512];
+    hf_cut(question, sizeof(question),
+           "SELECT concat_ws(' ', pid, coalesce(flush_lsn - '0/0', 0), CASE WHEN "
+           "pg_is_in_recovery() THEN pg_last_wal_replay_lsn() ELSE pg_current_wal_flush_lsn() END "
+           "- '0/0', (sync_priority > 0)::int, (slot_name = '%s')::int) "
+           "FROM pg_stat_get_wal_senders() JOIN pg_get_replication_slots() ON active_pid = pid "
+           "WHERE slot_name ~ '^" HF_COPY_PREFIX "([0-9]+_|site$)'",
+           successor);
     struct hf_strbuf HF_STRBUF_CLEANUP rows;
     uint64_t facts[FACTS];
     hf_strbuf_init(&rows);
@@ -43,7 +46,8 @@ static bool read_senders(struct hf_connection *own, struct hf_senders *ret)
                                                        .confirmed = facts[CONFIRMED],
                                                        .due = facts[DUE],
                                                        .stalled = true,
-                                                       .awaited = facts[AWAITED]};
+                                                       .awaited = facts[AWAITED],
+                                                       .succeeds = facts[SUCCEEDS]};
     }
     return answered;
 }
@@ -62,21 +66,37 @@ static bool compare(struct hf_senders *senders, const struct hf_senders *now)
     return any;
 }
 
+static void await_flush(struct hf_connection *own, struct hf_senders *senders, uint32_t most_ms)
+{
+    uint64_t until_ms = hf_monotonic_ms() + most_ms;
+    for (struct hf_senders now = *senders;
+         compare(senders, &now) && hf_monotonic_ms() < until_ms;) {
+        hf_process_sleep(hf_monotonic_ms() + POLL_MS);
+        (void)read_senders(own, "", &now);
+    }
+}
+
+void hf_postgresql_await_senders(struct hf_connection *own)
+{
+    struct hf_senders senders;
+    if (read_senders(own, "", &senders))
+        await_flush(own, &senders, REPORTED_MS);
+}
+
 void hf_postgresql_list_senders(const struct hf_driver_request *request, struct hf_connection *own,
                                 struct hf_senders *ret)
 {
     const struct hf_driver_copy *copy = &request->copy;
     int missing = __builtin_popcount(copy->awaited) - copy->slack;
+    const char *successor = copy->successor ? copy->members[__builtin_ctz(copy->successor)] : "";
     ret->count = 0;
-    if ((copy->role != HF_COPY_PRIMARY && !copy->leads) || !read_senders(own, ret))
+    if ((copy->role != HF_COPY_PRIMARY && !copy->leads) || !read_senders(own, successor, ret))
         return;
-    uint64_t until_ms = hf_monotonic_ms() + STALLED_MS;
-    for (struct hf_senders now = *ret; compare(ret, &now) && hf_monotonic_ms() < until_ms;) {
-        hf_process_sleep(hf_monotonic_ms() + POLL_MS);
-        (void)read_senders(own, &now);
-    }
-    for (unsigned n = 0; n < ret->count; n++)
+    await_flush(own, ret, STALLED_MS);
+    for (unsigned n = 0; n < ret->count; n++) {
+        ret->of[n].stalled &= !ret->of[n].succeeds;
         missing -= ret->of[n].awaited && !ret->of[n].stalled;
+    }
     for (unsigned n = 0; n < ret->count; n++)
         ret->of[n].stalled &= !ret->of[n].awaited || missing <= 0;
 }

@@ -2,7 +2,8 @@
  * settle.c - prepares a planned stop of PostgreSQL while the server still serves its clients.
  *
  * Normal sequence: wait for an archive backlog that the stop could not leave behind; write
- * checkpoints until one is short, or they stop getting shorter; list the long transactions.
+ * checkpoints until one is short, or they stop getting shorter; list the long transactions; wait
+ * briefly for the replicas, so that the core knows which of them lag.
  * The target of a switchover instead applies the WAL that it has received.
  * Failure modes: no connection, or no progress within the deadline -> HF_DRV_NO_ANSWER.
  */
@@ -12,6 +13,7 @@
 #include "base/clock.h"
 #include "base/family.h"
 #include "driver/engines/postgresql/copy.h"
+#include "driver/engines/postgresql/copy_link.h"
 #include "driver/engines/postgresql/copy_member.h"
 #include "driver/engines/postgresql/postgresql.h"
 #include "driver/engines/server/watch.h"
@@ -139,5 +141,7 @@ void hf_postgresql_settle(const struct hf_driver_request *request, struct hf_dri
         hf_reply_fail(reply, HF_DRV_NO_ANSWER, 0, "the checkpoint failed or made no progress");
     else if (hf_connection_ask(&own, long_transactions, next_deadline(request)) == HF_ANSWER_YES)
         (void)snprintf(reply->text, sizeof(reply->text), "%.255s", own.value);
+    if (request->copy.role == HF_COPY_PRIMARY && own.state == HF_CONNECTION_IDLE)
+        hf_postgresql_await_senders(&own);
     hf_connection_close(&own);
 }
