@@ -4,7 +4,7 @@ import json
 
 from support import faults
 from support.mysqld import Mysqld
-from support.replicated import DEADLINE_S
+from support.replicated import DEADLINE_S, Replicated
 from support.world import expect, wait_until
 
 CLUSTER = "replicated"
@@ -58,3 +58,57 @@ def test_switchover_to_a_restarted_replica(world):
     orders = Mysqld(world, "mariadb").begin()
     for _ in range(3):
         _restart_and_move(orders)
+
+
+def _move_to_a_slow_link(orders, port, burst):
+    """The target falls behind at the moment of the command, and needs minutes to receive the burst."""
+    primary = orders.wait_healthy()
+    target = max(orders.members().keys() - {primary})
+    with faults.filtered(orders.lab, target, f"tcp sport {port} limit rate over 100 kbytes/second drop"):
+        done = orders.lab[primary].run(f"{burst(primary)} && holdfast move orders {target} --json", check=False,
+                                       timeout=DEADLINE_S)
+    expect(done.out, f"the transaction commits, and `move` answers: {done.err}")
+    history = orders.run("history", "--instance", "orders", "--json")
+    expect("switchover-rolled-back" not in history, f"the primary is not stopped in vain: {done.out}")
+    expect(orders.wait_healthy() == (target if done.rc == 0 else primary), f"the answer is true: {done.out}")
+
+
+def test_switchover_to_a_slow_link_postgresql(world):
+    burst = "SELECT pg_logical_emit_message(true, 1::text, repeat(1::text, 12000000))"
+    orders = Replicated(world).begin()
+    orders.sql("CHECKPOINT")
+    _move_to_a_slow_link(orders, 5432,
+                         lambda node: f"psql -o /dev/null -h {world.lab[node].address()} -U postgres -c '{burst}'")
+
+
+def _mysqld_moves_to_a_slow_link(orders):
+    burst = "INSERT INTO hf.t (v) VALUES (REPEAT(RAND(), 50));" + "INSERT INTO hf.t (v) SELECT v FROM hf.t;" * 14
+    _move_to_a_slow_link(orders, 3306,
+                         lambda node: f"mariadb --no-defaults -S /run/holdfast/orders@{node}/{orders.kind}.sock "
+                                      f"-e 'SET binlog_format = ROW; BEGIN; {burst} COMMIT'")
+
+
+def test_switchover_to_a_slow_link_mysql(world):
+    _mysqld_moves_to_a_slow_link(Mysqld(world, "mysql-8.4").begin())
+
+
+def test_switchover_to_a_slow_link_mariadb(world):
+    _mysqld_moves_to_a_slow_link(Mysqld(world, "mariadb").begin())
+
+
+def test_switchover_waits_for_its_target(world):
+    """A companion writes WAL as it stops, after Holdfast has checked the target. The target needs 3 s for it."""
+    burst = "SELECT pg_logical_emit_message(true, 'last', repeat('x', 4000000))"
+    for node in world.lab.nodes:
+        node.put(f'last() {{ psql -h {node.address()} -U postgres -c "{burst}" >/run/last; exit; }}\n'
+                 "trap last TERM; while :; do sleep 1 & wait; done\n", "/root/jobs")
+        node.put("exec /bin/sh /root/jobs\nrestart no\n", "/etc/lab/services/jobs")
+        node.put("[Service]\nExecStart=/bin/sh /root/jobs\n", "/etc/systemd/system/jobs.service")
+    orders = Replicated(world, more="    companions: [{unit: jobs.service}]\n").begin()
+    wait_until(lambda: world.pid("db1", "jobs"), DEADLINE_S, "the companion runs")
+    wait_until(lambda: orders.sql("SHOW synchronous_standby_names").startswith("ANY 1 "), DEADLINE_S,
+               "commits wait for either replica")
+    with faults.throttled(world.lab, "db3", 5432):
+        orders.run("move", "orders", "db3")
+    expect("(1 row)" in world.in_node("db1", "cat /run/last").out, "the companion has committed")
+    expect(orders.wait_healthy() == "db3", "the switchover reaches its target")

@@ -26,6 +26,9 @@
 #define HF_MYSQL_COMMITTING "@@global.gtid_owned RLIKE CONCAT('#', ID, '([^0-9]|$)')"
 #define HF_MARIADB_CLIENTS                                                                         \
     "COMMAND NOT LIKE 'Binlog Dump%' AND COMMAND <> 'Daemon' AND USER <> 'system user'"
+/* The senders that have not reached the end of the binary log. */
+#define HF_MARIADB_BEHIND "COMMAND LIKE 'Binlog Dump%' AND STATE NOT LIKE '%has sent all binlog%'"
+#define HF_MARIADB_LAGS_MS (4 * HF_SILENT_MS) /* the replica of such a sender lags after this */
 #define HF_SQL_FOR_EVER HF_SQL(HF_MARIADB_FOR_EVER, HF_MYSQL_FOR_EVER)
 /* MariaDB. Around a condition on PROCESSLIST: ends those sessions. 1094: one has already gone. */
 #define HF_MARIADB_END_WHERE                                                                       \

@@ -2,7 +2,8 @@
  * settle.c - flushes InnoDB's dirty pages before a planned stop, while clients are still served.
  *
  * Normal sequence: note the flush settings in a file, raise them, wait until few pages are dirty or
- * their number no longer falls, and restore the settings.
+ * their number no longer falls, and restore the settings. Then wait briefly for the replicas, so
+ * that the core knows which of them lag.
  * The target of a switchover instead applies the relay log that it has received.
  * Failure modes: the worker dies -> the next health probe that connects restores the settings.
  */
@@ -142,6 +143,15 @@ static bool has_applied(void *user, bool first, uint64_t until_ms)
            !ask(&state->own, blocked, until_ms) || state->own.value[0] != '0';
 }
 
+static void await_senders(struct hf_mariadb *own)
+{
+    static const char behind[] =
+        "SELECT COUNT(*) FROM information_schema.PROCESSLIST WHERE " HF_MARIADB_BEHIND;
+    uint64_t until_ms = hf_monotonic_ms() + HF_MARIADB_LAGS_MS + 2 * HF_SILENT_MS;
+    while (hf_left_ms(until_ms) && ask(own, behind, until_ms) && own->value[0] != '0')
+        hf_process_sleep(hf_monotonic_ms() + POLL_MS);
+}
+
 void hf_mariadb_settle(const struct hf_driver_request *request, struct hf_driver_reply *reply)
 {
     struct hf_mariadb own;
@@ -171,5 +181,7 @@ void hf_mariadb_settle(const struct hf_driver_request *request, struct hf_driver
     }
     if (!done)
         hf_reply_fail(reply, HF_DRV_NO_ANSWER, 0, "cannot flush the dirty pages in advance");
+    if (request->copy.role == HF_COPY_PRIMARY)
+        await_senders(&own);
     hf_mariadb_close(&own);
 }

@@ -34,8 +34,6 @@
 
 static const char quick[] = "SET GLOBAL innodb_fast_shutdown=2";
 
-#define BEHIND "COMMAND LIKE 'Binlog Dump%' AND STATE NOT LIKE '%has sent all binlog%'"
-
 /* The position after the last commit. The rungs have no access to the reply. */
 static uint64_t final_position;
 
@@ -116,7 +114,7 @@ static bool send_rest(struct hf_mariadb *own, const struct hf_driver_request *re
 {
     if (hf_dialect(request)->kind == HF_ENGINE_MARIADB && !hf_gate_applies(&request->copy))
         return true;
-    static const char level[] = "SELECT IF(SUM(" BEHIND "), -1, COUNT(*)) FROM "
+    static const char level[] = "SELECT IF(SUM(" HF_MARIADB_BEHIND "), -1, COUNT(*)) FROM "
                                 "information_schema.PROCESSLIST WHERE COMMAND LIKE 'Binlog Dump%'";
     uint64_t began_ms = hf_monotonic_ms();
     while (hf_mariadb_do(own, request, level, until_ms)) {
@@ -125,7 +123,7 @@ static bool send_rest(struct hf_mariadb *own, const struct hf_driver_request *re
         if (strtol(own->value, NULL, 10) >= expected)
             return true;
         if (!hf_left_ms(began_ms + SEND_MS))
-            return hf_mariadb_end_sessions(own, request, BEHIND, until_ms);
+            return hf_mariadb_end_sessions(own, request, HF_MARIADB_BEHIND, until_ms);
         hf_process_sleep(hf_monotonic_ms() + LOOK_MS);
     }
     return false;

@@ -2,7 +2,8 @@
  * lag.c - finds out on a primary whether a replica keeps up, lags or is silent.
  *
  * When commits have waited for half a second, a replica lags if it is still receiving, and is
- * otherwise silent. It also lags when it has fetched a backlog for that long.
+ * otherwise silent. It also lags when it has fetched a backlog for that long, or when commits
+ * continue without it and its sender has not reached the end of the log for 2 s.
  */
 #include <inttypes.h>
 
@@ -146,6 +147,9 @@ uint64_t hf_lead_judge_replica(struct lead *lead, unsigned k, uint64_t now_ms)
     if (steady && one->was_steady && sender->level)
         one->level_ms = now_ms;
     one->was_steady = steady;
+    bool behind = !sender->level && one->level_ms && now_ms >= one->level_ms + HF_MARIADB_LAGS_MS;
+    if (!late && steady && behind && lead->copy->slack && is_awaited(lead, k))
+        late = HF_SAID_LAGS(k);
     bool near = steady && !late && !fetches && one->level_ms && now_ms < one->level_ms + NEAR_MS;
     bool proved = lead->proved && is_awaited(lead, k) && (!lead->copy->slack || one->confirmed);
     if (now_ms < lead->distrust_ms)
