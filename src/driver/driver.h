@@ -172,7 +172,7 @@ struct hf_driver_request {
     bool glance;  /* engine look, uses: without what only another process can tell */
     bool here;    /* uses, engine look: it runs on this node. Recheck: its places, too */
     bool again;   /* address-keep: the neighbours are told also if they know */
-    bool settled; /* engine stop: HF_OP_ENGINE_SETTLE has made the checkpoint a moment ago */
+    bool settled; /* engine stop, settle: HF_OP_ENGINE_SETTLE has run a moment ago */
     bool urgent;  /* engine stop, settle: progress does not extend the deadline */
     bool resumes; /* engine stop: clients wait for the next start or for a promotion */
     bool capture; /* any server in the data directory belongs to the instance (server/manual.h) */

@@ -96,9 +96,9 @@ def test_switchover_to_a_slow_link_mariadb(world):
     _mysqld_moves_to_a_slow_link(Mysqld(world, "mariadb").begin())
 
 
-def test_switchover_waits_for_its_target(world):
-    """A companion writes WAL as it stops, after Holdfast has checked the target. The target needs 3 s for it."""
-    burst = "SELECT pg_logical_emit_message(true, 'last', repeat('x', 4000000))"
+def _burst_at_the_stop(world, size):
+    """A companion writes that much WAL as it stops, which is after Holdfast has checked the target."""
+    burst = f"SELECT pg_logical_emit_message(true, 'last', repeat('x', {size}))"
     for node in world.lab.nodes:
         node.put(f'last() {{ psql -h {node.address()} -U postgres -c "{burst}" >/run/last; exit; }}\n'
                  "trap last TERM; while :; do sleep 1 & wait; done\n", "/root/jobs")
@@ -108,7 +108,23 @@ def test_switchover_waits_for_its_target(world):
     wait_until(lambda: world.pid("db1", "jobs"), DEADLINE_S, "the companion runs")
     wait_until(lambda: orders.sql("SHOW synchronous_standby_names").startswith("ANY 1 "), DEADLINE_S,
                "commits wait for either replica")
+    return orders
+
+
+def test_switchover_waits_for_its_target(world):
+    orders = _burst_at_the_stop(world, 3_000_000)
     with faults.throttled(world.lab, "db3", 5432):
         orders.run("move", "orders", "db3")
     expect("(1 row)" in world.in_node("db1", "cat /run/last").out, "the companion has committed")
     expect(orders.wait_healthy() == "db3", "the switchover reaches its target")
+
+
+def test_switchover_gives_up_a_slow_target(world):
+    """The target makes progress, but would need longer than stop_timeout."""
+    orders = _burst_at_the_stop(world, 100_000_000)
+    with faults.throttled(world.lab, "db3", 5432):
+        done = orders.cluster.attempt("db1", "move", "orders", "db3", timeout=2 * DEADLINE_S)
+    expect("rolled back" in done.err, f"the switchover is rolled back: {done.out}{done.err}")
+    log = world.in_node("db1", "cat /var/log/holdfast/orders*").out
+    expect("fast shutdown request" in log and "immediate shutdown request" not in log, "the stop did not time out")
+    expect(orders.wait_healthy() == "db1", "the primary serves again")

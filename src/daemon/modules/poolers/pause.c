@@ -321,6 +321,9 @@ bool hf_hold_delay_stop(struct hf_host *host, const struct hf_action *action,
     uint16_t i = action->instance;
     if (action->step == HF_STEP_ENGINE_START)
         poolers->seen[i] = poolers->starts[i] = true;
+    for (const struct hf_pooler_target *one = poolers->targets; one; one = one->next)
+        request->settled |= action->step == HF_STEP_PREPARE && one->hold.instance == i &&
+                            one->hold.stage == HF_HOLD_PAUSED;
     if (action->step != HF_STEP_ENGINE_STOP || !is_planned(poolers, i))
         return false;
     uint16_t address_owner = hf_poolers_address_owner(state, i);

@@ -181,7 +181,7 @@ void hf_mariadb_settle(const struct hf_driver_request *request, struct hf_driver
     }
     if (!done)
         hf_reply_fail(reply, HF_DRV_NO_ANSWER, 0, "cannot flush the dirty pages in advance");
-    if (request->copy.role == HF_COPY_PRIMARY)
+    if (hf_server_awaits_replicas(request))
         await_senders(&own);
     hf_mariadb_close(&own);
 }

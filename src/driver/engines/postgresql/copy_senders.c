@@ -2,10 +2,11 @@
  * copy_senders.c - keeps a slow or frozen replica from blocking the shutdown of its primary.
  *
  * PostgreSQL waits until every connected replica has confirmed the last record. A replica that is
- * more than 0.5 s behind is disconnected at once, unless the commit rule needs it or it is the
- * target of the switchover. Any other is disconnected when its WAL sender has sent nothing for 5 s.
- * The server accepts no session by then, so the position comes from the sender's process title. The
- * other site counts as a replica: after a demotion, it fetches the rest from the restarted server.
+ * more than 0.5 s behind, and that the commit rule does not need, is disconnected at once, or after
+ * 5 s if it is the target of the switchover. Any other is disconnected when its WAL sender has sent
+ * nothing for 5 s. The server accepts no session by then, so the position comes from the sender's
+ * process title. The other site counts as a replica: after a demotion, it fetches the rest from the
+ * restarted server.
  */
 #include <string.h>
 
@@ -93,10 +94,8 @@ void hf_postgresql_list_senders(const struct hf_driver_request *request, struct 
     if ((copy->role != HF_COPY_PRIMARY && !copy->leads) || !read_senders(own, successor, ret))
         return;
     await_flush(own, ret, STALLED_MS);
-    for (unsigned n = 0; n < ret->count; n++) {
-        ret->of[n].stalled &= !ret->of[n].succeeds;
+    for (unsigned n = 0; n < ret->count; n++)
         missing -= ret->of[n].awaited && !ret->of[n].stalled;
-    }
     for (unsigned n = 0; n < ret->count; n++)
         ret->of[n].stalled &= !ret->of[n].awaited || missing <= 0;
 }
@@ -111,8 +110,9 @@ void hf_postgresql_end_stalled_senders(const char *instance, struct hf_senders *
         if (strcmp(title, one->title) != 0)
             one->moved_ms = now_ms;
         memcpy(one->title, title, sizeof(title));
-        bool overdue = now_ms >= since_ms + SHUTDOWN_MS && now_ms >= one->moved_ms + SHUTDOWN_MS;
-        if (one->stalled || overdue)
+        bool overdue = now_ms >= since_ms + SHUTDOWN_MS &&
+                       (one->stalled || now_ms >= one->moved_ms + SHUTDOWN_MS);
+        if ((one->stalled && !one->succeeds) || overdue)
             (void)hf_postgresql_terminate(instance, one->pid);
     }
 }

@@ -141,7 +141,7 @@ void hf_postgresql_settle(const struct hf_driver_request *request, struct hf_dri
         hf_reply_fail(reply, HF_DRV_NO_ANSWER, 0, "the checkpoint failed or made no progress");
     else if (hf_connection_ask(&own, long_transactions, next_deadline(request)) == HF_ANSWER_YES)
         (void)snprintf(reply->text, sizeof(reply->text), "%.255s", own.value);
-    if (request->copy.role == HF_COPY_PRIMARY && own.state == HF_CONNECTION_IDLE)
+    if (hf_server_awaits_replicas(request) && own.state == HF_CONNECTION_IDLE)
         hf_postgresql_await_senders(&own);
     hf_connection_close(&own);
 }

@@ -39,4 +39,11 @@ bool hf_server_hangs(struct hf_hang_check *check, uint64_t (*measure)(void *user
  * applied the log that it had when `first` was last set, or whether waiting is useless. */
 void hf_server_catch_up(bool (*has_applied)(void *user, bool first, uint64_t until_ms), void *user);
 
+/* Whether a preparation waits briefly for the replicas, so that the core learns which of them lag.
+ * It does not while a pooler holds the clients, or when the stop is already decided. */
+static inline bool hf_server_awaits_replicas(const struct hf_driver_request *request)
+{
+    return request->copy.role == HF_COPY_PRIMARY && !request->settled && !request->urgent;
+}
+
 #endif
