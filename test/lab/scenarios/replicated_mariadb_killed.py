@@ -215,6 +215,9 @@ def test_mariadb_suspension_outlives_the_daemon(world):
                     wait_until(lambda: _is_suspended(world, primary), DEADLINE_S, "the server is suspended")
                     kill(world.lab, primary, "holdfastd")
                     wait_until(lambda: "holdfastd started" in log()[before:], DEADLINE_S, "a new daemon runs")
+                    # Corosync's vote without a daemon would let the other node fail over.
+                    wait_until(lambda: "holdfast" in world.in_node(primary, "corosync-cpgtool").out, DEADLINE_S,
+                               "the new daemon has joined its group")
                     expect(_is_suspended(world, primary), "the isolated server stays suspended")
                 wait_until(lambda: f"orders@{primary}: the server is resumed" in log()[before:], DEADLINE_S,
                            "the new daemon resumes the server")
