@@ -256,6 +256,8 @@ static const struct directed {
     {HF_PLANT_SINGLE_IGNORES_SITES, sim_single_ack},
     {HF_PLANT_SINGLE_FORGETS_FAILURE, sim_single_ack},
     {HF_PLANT_SINGLE_FIRST_RULE_BLOCKS, sim_single_ack},
+    {HF_PLANT_DEPOSED_SHUT_DOWN, sim_replicated_stories},
+    {HF_PLANT_DEPOSED_STOP_RESUMED, sim_replicated_stories},
     {HF_PLANT_DEPOSED_ADOPTED, sim_replicated_stories},
     {HF_PLANT_LONE_NODE_RECORDS, sim_replicated_stories},
     {HF_PLANT_LONE_NODE_OUTRANKS, sim_replicated_stories},

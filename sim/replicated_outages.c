@@ -65,6 +65,27 @@ static void waiting_primary_is_replaced(struct sim_world *world, unsigned varian
     }
 }
 
+/* A clean stop would take long, as it does for a suspended server. In odd variants, the daemon
+ * learns of the promotion before it has found the server. */
+static void new_daemon_finds_deposed(struct sim_world *world, unsigned variant)
+{
+    uint32_t generation = member(world, 1)->generation;
+    world->family->member[1].stop_us = 20 * SIM_S;
+    world->family->member[1].hung = true;
+    pass(world, 4000);
+    sim_daemon_kill(world, 0);
+    pass(world, 2500 + 100 * variant);
+    expect(world, hf_copy_leader(sim_state_of(world), 0) != 1, "a replica is promoted");
+    world->node[0].look_us = variant % 2 ? 400 * SIM_MS : 0;
+    sim_daemon_start(world, 0);
+    pass(world, 3000);
+    world->node[0].look_us = 0;
+    if (world->node[0].real[1].address && member(world, 1)->generation == generation)
+        sim_violation(world, "I7: a deposed primary keeps its address during a clean stop");
+    world->family->member[1].stop_us = 0;
+    world->family->member[1].hung = false;
+}
+
 /* The primary commits alone, so it must stop as promptly as an instance on a shared disk. */
 static void lone_primary_does_not_wait(struct sim_world *world, unsigned variant)
 {
@@ -300,6 +321,7 @@ const struct sim_story sim_outage_stories[] = {
     {"a switch reboots: two members", switch_reboots, {DUO}},
     {"the last replica pauses", last_replica_pauses, {TRIO, .quorum = true}},
     {"a waiting primary is replaced", waiting_primary_is_replaced, {TRIO, .quorum = true}},
+    {"a new daemon finds a deposed primary", new_daemon_finds_deposed, {TRIO, .quorum = true}},
     {"a lone primary does not wait", lone_primary_does_not_wait, {DUO}},
     {"an unprotected primary does not wait",
      unprotected_primary_does_not_wait,

@@ -338,6 +338,8 @@
     X(SINGLE_IGNORES_SITES, 0, "a local replica succeeds the last remote one")                     \
     X(SINGLE_FORGETS_FAILURE, 0, "a frozen replica is named again and again")                      \
     X(SINGLE_FIRST_RULE_BLOCKS, 0, "a new primary awaits a local and a remote replica")            \
+    X(DEPOSED_SHUT_DOWN, 0, "a restarted daemon stops a deposed primary cleanly")                  \
+    X(DEPOSED_STOP_RESUMED, 0, "a deposed primary's stop counts as planned after a restart")       \
     X(DEPOSED_ADOPTED, 0, "a restarted daemon takes a deposed primary for a replica")              \
     X(LONE_NODE_RECORDS, 0, "any node with the vote of a witness host decides alone")              \
     X(LONE_NODE_OUTRANKS, 0, "an outdated node with that vote opens a newer epoch")                \

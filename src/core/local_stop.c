@@ -21,12 +21,22 @@
 
 #define HANDOVER_MS 5000u /* the old owner keeps the address at most so long */
 
+/* The loss of a node is no failure of its instance, and a promotion replaces the stop's reason. */
+static bool may_be_deposed(const struct hf_state *state, uint16_t i)
+{
+    uint16_t code = state->instances[i].reason.code;
+    return (hf_copy_is_vacant(state, i) && hf_copy_leader(state, i) == i) ||
+           code == HF_REASON_SUPERSEDED || code == HF_REASON_COPY_REWIND ||
+           code == HF_REASON_COPY_COMPARE;
+}
+
 /* What the last daemon was stopping, and not for a failure, is no remains to be killed. */
 static bool stop_goes_on(const struct hf_core *core, uint16_t i)
 {
     const struct hf_instance_state *state = &core->state.instances[i];
     return core->local[i].inherited && state->goal == HF_GOAL_STOP &&
-           !hf_reason_is_failure(state->reason.code) && !HF_PLANTED(STOP_NOT_RESUMED);
+           !hf_reason_is_failure(state->reason.code) && !HF_PLANTED(STOP_NOT_RESUMED) &&
+           (!may_be_deposed(&core->state, i) || HF_PLANTED(DEPOSED_STOP_RESUMED));
 }
 
 static void stop_begin(struct hf_core *core, uint16_t i)

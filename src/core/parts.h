@@ -114,6 +114,7 @@ struct hf_local_copy {
     bool source_fails, source_gone, former_back;
     bool archives;      /* its stop has reached the final position, and only archives log */
     uint8_t addresses;  /* enum hf_member_addresses */
+    bool found_primary; /* it was adopted as the primary, and is not confirmed in that role yet */
     bool among_several; /* its stream began in a group with more than one replica */
     uint64_t statement; /* hf_site_statement, which that stream makes the server publish */
 };

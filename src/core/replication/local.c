@@ -107,7 +107,7 @@ struct hf_copy_step hf_local_copy_step(struct hf_core *core, uint16_t i, enum hf
         if (local->copy.role == HF_COPY_PRIMARY)
             say(local, local->copy.said & HF_SAID_HAS_SLOTS);
         local->copy.role = ret.role;
-        local->copy.archives = false;
+        local->copy.archives = local->copy.found_primary = false;
         local->copy.backlog_ms = 0;
     }
     if (step == HF_STEP_ENGINE_START || step == HF_STEP_PROMOTE)
@@ -269,6 +269,9 @@ void hf_local_copy_adopted(struct hf_core *core, uint16_t i)
     struct hf_local_copy *copy = &core->local[i].copy;
     bool member = core->state.instances[i].copy.role != HF_COPY_NONE;
     copy->role = copy->addressed = member ? HF_COPY_FOLLOWS : HF_COPY_NONE;
+    copy->found_primary = core->state.instances[i].copy.role == HF_COPY_PRIMARY &&
+                          core->state.instances[i].maintenance == HF_MAINTENANCE_OFF &&
+                          !HF_PLANTED(DEPOSED_SHUT_DOWN);
     /* No promotion is in progress in maintenance mode, and the server may be stopped. */
     if (core->state.instances[i].maintenance != HF_MAINTENANCE_OFF)
         copy->role = copy->addressed = (uint8_t)hf_copy_acts_as(&core->state, i);
@@ -279,6 +282,7 @@ void hf_local_promoted(struct hf_core *core, uint16_t i, const struct hf_event_s
     struct hf_local *local = &core->local[i];
     local->timings[HF_TIMING_ACQUIRE] = local->timings[HF_TIMING_MOUNT] = 0;
     local->timings[HF_TIMING_ENGINE] = step->took_ms;
+    local->copy.found_primary = false;
     if (step->status == HF_STEP_OK)
         local->copy.role = HF_COPY_PRIMARY;
     else
@@ -395,10 +399,11 @@ bool hf_local_copy_silenced(const struct hf_core *core, uint16_t i)
 {
     const struct hf_copy_state *copy = &core->state.instances[i].copy;
     bool overdue = core->local[i].duty && core->local[i].kill;
-    /* An adopted primary counts as a replica until this step succeeds, which a hung one prevents.
-     */
-    bool unconfirmed = core->local[i].main.id && core->local[i].main.step == HF_STEP_PROMOTE &&
-                       copy->role != HF_COPY_PRIMARY;
+    /* An adopted primary counts as a replica until this step succeeds. The step begins only with
+     * quorum, and a hung server never ends it. */
+    bool promotes = core->local[i].main.id && core->local[i].main.step == HF_STEP_PROMOTE;
+    bool found = core->local[i].copy.found_primary && core->local[i].engine_up;
+    bool unconfirmed = (promotes || found) && copy->role != HF_COPY_PRIMARY;
     bool deposed = hf_copy_is_replicated(&core->state, i) &&
                    (overdue || unconfirmed || hf_local_copy_usurps(core, i));
     if (core->local[i].copy.archives && core->local[i].engine_up && !may_archive(&core->state, i))
