@@ -25,6 +25,8 @@
 static bool may_be_deposed(const struct hf_state *state, uint16_t i)
 {
     uint16_t code = state->instances[i].reason.code;
+    if (!hf_copy_is_replicated(state, i))
+        return false;
     return (hf_copy_is_vacant(state, i) && hf_copy_leader(state, i) == i) ||
            code == HF_REASON_SUPERSEDED || code == HF_REASON_COPY_REWIND ||
            code == HF_REASON_COPY_COMPARE;

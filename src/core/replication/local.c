@@ -402,7 +402,8 @@ bool hf_local_copy_silenced(const struct hf_core *core, uint16_t i)
     /* An adopted primary counts as a replica until this step succeeds. The step begins only with
      * quorum, and a hung server never ends it. */
     bool promotes = core->local[i].main.id && core->local[i].main.step == HF_STEP_PROMOTE;
-    bool found = core->local[i].copy.found_primary && core->local[i].engine_up;
+    bool found = core->local[i].copy.found_primary && core->local[i].engine_up &&
+                 !core->local[i].copy.archives;
     bool unconfirmed = (promotes || found) && copy->role != HF_COPY_PRIMARY;
     bool deposed = hf_copy_is_replicated(&core->state, i) &&
                    (overdue || unconfirmed || hf_local_copy_usurps(core, i));
