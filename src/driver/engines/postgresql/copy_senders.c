@@ -94,10 +94,13 @@ void hf_postgresql_list_senders(const struct hf_driver_request *request, struct 
     if ((copy->role != HF_COPY_PRIMARY && !copy->leads) || !read_senders(own, successor, ret))
         return;
     await_flush(own, ret, STALLED_MS);
-    for (unsigned n = 0; n < ret->count; n++)
+    int spared = 0; /* the rule needs no other replica in place of a slow target */
+    for (unsigned n = 0; n < ret->count; n++) {
         missing -= ret->of[n].awaited && !ret->of[n].stalled;
+        spared += ret->of[n].awaited && ret->of[n].stalled && ret->of[n].succeeds;
+    }
     for (unsigned n = 0; n < ret->count; n++)
-        ret->of[n].stalled &= !ret->of[n].awaited || missing <= 0;
+        ret->of[n].stalled &= !ret->of[n].awaited || missing <= (ret->of[n].succeeds ? 0 : spared);
 }
 
 void hf_postgresql_end_stalled_senders(const char *instance, struct hf_senders *senders,
