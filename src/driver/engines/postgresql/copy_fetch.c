@@ -222,8 +222,7 @@ static int store(struct stream *stream, const char *bytes, uint64_t length)
 static int take_result(PGconn *pg)
 {
     PGresult *result = hf_postgresql_next_result(pg, hf_monotonic_ms() + SILENT_MS);
-    const char *code = PQresultErrorField(result, PG_DIAG_SQLSTATE);
-    int r = code && strcmp(code, "58P01") == 0 ? -ENOENT : -EAGAIN;
+    int r = hf_postgresql_wal_is_gone(result) ? -ENOENT : -EAGAIN;
     r = PQresultStatus(result) == PGRES_COPY_BOTH ? 0 : r;
     PQclear(result);
     return r;

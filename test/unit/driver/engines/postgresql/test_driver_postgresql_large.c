@@ -237,6 +237,24 @@ static void missing_wal_comes_from_another_member(void **unused)
     expect_sum(C, 10);
 }
 
+/* A checkpoint can leave a segment for the archiver and remove a later one. The primary then
+ * refuses to send the file that it still has. */
+static void refused_wal_counts_as_missing(void **unused)
+{
+    (void)unused;
+    configure("");
+    start_members(3);
+    crash(C);
+    unwatch(A);
+    write_segments(A, 8);
+    sql(A, "INSERT INTO t VALUES (1)");
+    SHELL("cd %s; cp -a pg_wal kept", data(A));
+    remove_wal(A);
+    SHELL("cd %s; cp -an kept/0* pg_wal", data(A));
+    start(C, HF_DATA_SPARE);
+    expect_sum(C, 10);
+}
+
 /* B takes over from A, and archives its timeline. C knows nothing of that. */
 static void archive_second_timeline(void)
 {
@@ -531,6 +549,7 @@ static int tests(void)
         TEST(wal_arrives_during_replay),
         TEST(fetched_wal_counts_in_an_election),
         TEST(missing_wal_comes_from_another_member),
+        TEST(refused_wal_counts_as_missing),
         TEST(slow_replay_returns_to_streaming),
         TEST(fetching_replica_stays_silent),
         TEST(missing_wal_comes_from_the_archive),
