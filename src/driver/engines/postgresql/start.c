@@ -262,6 +262,8 @@ static bool serves(struct hf_server_start *start)
         hf_postgresql_unmark_rewind(start->request);
     if (start->request->copy.replicated)
         hf_postgresql_member_started(start->request);
+    else if (start->request->copy.role == HF_COPY_PRIMARY && !control->promote)
+        hf_postgresql_make_awaited_slots(start->request);
     if (control->promote)
         hf_postgresql_promote(start->request, &promoted);
     return promoted.status == HF_DRV_OK;

@@ -285,6 +285,26 @@ static void an_unknown_control_file_is_read_with_pg_controldata(void **unused)
     assert_int_equal(last.error, EPROTONOSUPPORT);
 }
 
+/* Restored data has no slots, and a base backup follows at once. */
+static void a_primary_without_slots_keeps_wal_for_an_awaited_replica(void **unused)
+{
+    (void)unused;
+    start(&replica);
+    insert_rows();
+    server_must_stop(&primary);
+    server_must_stop(&replica);
+    run((const char *const[]){
+        "rm", "-r", hf_ship_path("%s/pg_replslot/holdfast_1_b", primary.engine.data).text, NULL});
+    primary.copy.awaited = 1U << 1;
+    start(&primary);
+    for (int n = 0; n < 2; n++)
+        sql(&primary, "SELECT pg_switch_wal(); CHECKPOINT");
+    replica.copy.data = HF_DATA_SPARE;
+    replica.copy.made = true;
+    start(&replica);
+    wait_received();
+}
+
 static void old_minor_versions_start_unprotected(void **unused)
 {
     (void)unused;
@@ -313,6 +333,7 @@ static int tests(void)
         TEST(a_stuck_consumer_does_not_block_a_stop),
         TEST(a_stuck_archiver_does_not_block_a_stop),
         TEST(an_unknown_control_file_is_read_with_pg_controldata),
+        TEST(a_primary_without_slots_keeps_wal_for_an_awaited_replica),
         cmocka_unit_test(old_minor_versions_start_unprotected),
     };
     return cmocka_run_group_tests(all, NULL, NULL);
