@@ -304,8 +304,8 @@ void hf_postgresql_tend_slots(const struct hf_driver_request *request,
 /* Creates the missing slots of a server that is, or is about to be, the primary. */
 void hf_postgresql_make_slots(const struct hf_driver_copy *copy, struct hf_connection *own,
                               uint64_t until_ms);
-/* At the start of a primary on shared disks: creates the missing slots of the awaited replicas. */
-void hf_postgresql_make_awaited_slots(const struct hf_driver_request *request);
+/* At the start of a primary on shared disks: creates the missing slots of its replicas. */
+void hf_postgresql_make_slots_at_start(const struct hf_driver_request *request);
 
 /* copy_base.c. Parses a line of pg_basebackup or pg_rewind for hf_copy_task.progress. */
 bool hf_postgresql_progress(const char *line, char *ret, size_t size);

@@ -77,7 +77,7 @@ void hf_postgresql_make_slots(const struct hf_driver_copy *copy, struct hf_conne
 }
 
 /* Restored data has no slots, and its base backup can remove WAL before a replica has connected. */
-void hf_postgresql_make_awaited_slots(const struct hf_driver_request *request)
+void hf_postgresql_make_slots_at_start(const struct hf_driver_request *request)
 {
     const struct hf_driver_copy *copy = &request->copy;
     uint64_t until_ms = hf_monotonic_ms() + 10 * ASK_MS;
@@ -85,7 +85,7 @@ void hf_postgresql_make_awaited_slots(const struct hf_driver_request *request)
     hf_connection_init(&own);
     for (unsigned k = 0; k < copy->count; k++) {
         struct hf_ship_path slot = hf_ship_path("pg_replslot/%s", copy->members[k]);
-        if (copy->awaited >> k & 1 && !hf_postgresql_has_file(&request->engine, slot.text) &&
+        if (k != copy->self && !hf_postgresql_has_file(&request->engine, slot.text) &&
             (own.pg || hf_postgresql_own_session(request, &own, until_ms)))
             make_slot(&own, copy->members[k], until_ms);
     }

@@ -263,7 +263,7 @@ static bool serves(struct hf_server_start *start)
     if (start->request->copy.replicated)
         hf_postgresql_member_started(start->request);
     else if (start->request->copy.role == HF_COPY_PRIMARY && !control->promote)
-        hf_postgresql_make_awaited_slots(start->request);
+        hf_postgresql_make_slots_at_start(start->request);
     if (control->promote)
         hf_postgresql_promote(start->request, &promoted);
     return promoted.status == HF_DRV_OK;

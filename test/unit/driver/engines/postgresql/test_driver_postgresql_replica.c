@@ -286,7 +286,7 @@ static void an_unknown_control_file_is_read_with_pg_controldata(void **unused)
 }
 
 /* Restored data has no slots, and a base backup follows at once. */
-static void a_primary_without_slots_keeps_wal_for_an_awaited_replica(void **unused)
+static void a_primary_without_slots_keeps_wal_for_its_replica(void **unused)
 {
     (void)unused;
     start(&replica);
@@ -295,7 +295,6 @@ static void a_primary_without_slots_keeps_wal_for_an_awaited_replica(void **unus
     server_must_stop(&replica);
     run((const char *const[]){
         "rm", "-r", hf_ship_path("%s/pg_replslot/holdfast_1_b", primary.engine.data).text, NULL});
-    primary.copy.awaited = 1U << 1;
     start(&primary);
     for (int n = 0; n < 2; n++)
         sql(&primary, "SELECT pg_switch_wal(); CHECKPOINT");
@@ -333,7 +332,7 @@ static int tests(void)
         TEST(a_stuck_consumer_does_not_block_a_stop),
         TEST(a_stuck_archiver_does_not_block_a_stop),
         TEST(an_unknown_control_file_is_read_with_pg_controldata),
-        TEST(a_primary_without_slots_keeps_wal_for_an_awaited_replica),
+        TEST(a_primary_without_slots_keeps_wal_for_its_replica),
         cmocka_unit_test(old_minor_versions_start_unprotected),
     };
     return cmocka_run_group_tests(all, NULL, NULL);
