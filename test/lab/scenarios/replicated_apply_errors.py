@@ -189,9 +189,14 @@ def test_mariadb_rebuild_loses_its_primary(world):
     orders = Mysqld(world, "mariadb").begin()
     primary, (rebuilt, waiting) = orders.wait_healthy(), orders.replicas()
     orders.admin(primary, "CREATE TABLE hf.large SELECT REPEAT('x', 1000) AS v FROM hf.seq_1_to_20000")
-    _deny_space(orders, [waiting])
+    orders.wait_equal()
+    _deny_space(orders, (rebuilt, waiting))
+    for node, index in ((rebuilt, "first"), (waiting, "second")):      # Commits need the replica that fails last.
+        _unlogged(orders, node, f"CREATE INDEX {index} ON hf.t (n)")
+        orders.admin(primary, f"CREATE INDEX {index} ON hf.t (n)")
+        wait_until(lambda: not orders.members()[node]["copy"]["safe"], DEADLINE_S, f"{node} is not synchronized")
     with faults.throttled(world.lab, rebuilt, 5413):
-        _break(orders, primary, (waiting, rebuilt), "first")
+        world.in_node(rebuilt, f"rm {DATA}/{LARGE}")
         wait_until(lambda: world.in_node(rebuilt, f"ls {DATA}.before-rebuild-*/data/hf", check=False).rc == 0,
                    DEADLINE_S, "the copy has begun")
         world.lab.power_off(primary)
