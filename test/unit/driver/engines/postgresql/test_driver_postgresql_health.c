@@ -73,6 +73,8 @@ static void test_probe_of_unreadable_files(void **state)
     struct hf_driver_request request = server_request('a');
     char path[HF_DRIVER_PATH_MAX + 32];
     (void)state;
+    /* An autovacuum launcher that starts without this file makes the server restart. */
+    set_settings(&request, "autovacuum = off");
     (void)server_must_start(&request);
     (void)snprintf(path, sizeof(path), "%s/global/pg_filenode.map", request.engine.data);
     assert_int_equal(chmod(path, 0), 0);
