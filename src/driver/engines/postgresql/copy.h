@@ -301,8 +301,9 @@ bool hf_source_is_upstream(const struct hf_source *source);
 void hf_postgresql_tend_slots(const struct hf_driver_request *request,
                               struct hf_connection *connection, bool site_follows, uint8_t spared,
                               struct hf_driver_reply *reply);
-/* Creates the missing slots of a server that is, or is about to be, the primary. */
-void hf_postgresql_make_slots(const struct hf_driver_copy *copy, struct hf_connection *own,
+/* Creates the missing slots of a server that is, or is about to be, the primary. Opens `own` if
+ * that is closed and a slot is missing. */
+void hf_postgresql_make_slots(const struct hf_driver_request *request, struct hf_connection *own,
                               uint64_t until_ms);
 /* At the start of a primary on shared disks: creates the missing slots of its replicas. */
 void hf_postgresql_make_slots_at_start(const struct hf_driver_request *request);

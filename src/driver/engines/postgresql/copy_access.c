@@ -225,7 +225,7 @@ void hf_postgresql_member_started(const struct hf_driver_request *request)
     hf_postgresql_drop_patroni_slots(request, &own);
     bool standby_leader = request->copy.standby && request->copy.leads;
     if (own.pg && (request->copy.role == HF_COPY_PRIMARY || standby_leader)) {
-        hf_postgresql_make_slots(&request->copy, &own, hf_monotonic_ms() + ASK_MS);
+        hf_postgresql_make_slots(request, &own, hf_monotonic_ms() + ASK_MS);
         if (standby_leader || !hf_postgresql_has_file(&request->engine, HF_STANDBY_SIGNAL))
             (void)hf_postgresql_maintain_access(request, &own, &error);
     }

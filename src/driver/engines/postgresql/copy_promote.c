@@ -110,7 +110,7 @@ static bool promote(const struct hf_driver_request *request, struct hf_connectio
     hf_postgresql_config_undo(request);
     if (!hf_postgresql_disinherit_running(request, own))
         return false;
-    hf_postgresql_make_slots(&request->copy, own, until_ms);
+    hf_postgresql_make_slots(request, own, until_ms);
     hf_postgresql_tag_timeline(request);
     if (!write_settings(request, own) ||
         !hf_postgresql_own_ask(own, "SELECT pg_reload_conf()", until_ms) ||

@@ -65,30 +65,32 @@ static void make_slot(struct hf_connection *own, const char *name, uint64_t unti
     (void)hf_postgresql_own_ask(own, statement.text, until_ms);
 }
 
-void hf_postgresql_make_slots(const struct hf_driver_copy *copy, struct hf_connection *own,
+static void make_missing_slot(const struct hf_driver_request *request, struct hf_connection *own,
+                              const char *name, uint64_t until_ms)
+{
+    if (!hf_postgresql_has_file(&request->engine, hf_ship_path("pg_replslot/%s", name).text) &&
+        (own->pg || hf_postgresql_own_session(request, own, until_ms)))
+        make_slot(own, name, until_ms);
+}
+
+void hf_postgresql_make_slots(const struct hf_driver_request *request, struct hf_connection *own,
                               uint64_t until_ms)
 {
+    const struct hf_driver_copy *copy = &request->copy;
     for (unsigned k = 0; k < copy->count; k++) {
         if (copy->replicated ? k > 0 : k != copy->self)
-            make_slot(own, copy->members[k], until_ms);
+            make_missing_slot(request, own, copy->members[k], until_ms);
     }
     if (copy->site[0] && !copy->standby)
-        make_slot(own, HF_COPY_SITE, until_ms);
+        make_missing_slot(request, own, HF_COPY_SITE, until_ms);
 }
 
 /* Restored data has no slots, and its base backup can remove WAL before a replica has connected. */
 void hf_postgresql_make_slots_at_start(const struct hf_driver_request *request)
 {
-    const struct hf_driver_copy *copy = &request->copy;
-    uint64_t until_ms = hf_monotonic_ms() + 10 * ASK_MS;
     struct hf_connection own;
     hf_connection_init(&own);
-    for (unsigned k = 0; k < copy->count; k++) {
-        struct hf_ship_path slot = hf_ship_path("pg_replslot/%s", copy->members[k]);
-        if (k != copy->self && !hf_postgresql_has_file(&request->engine, slot.text) &&
-            (own.pg || hf_postgresql_own_session(request, &own, until_ms)))
-            make_slot(&own, copy->members[k], until_ms);
-    }
+    hf_postgresql_make_slots(request, &own, hf_monotonic_ms() + 10 * ASK_MS);
     hf_connection_close(&own);
 }
 
