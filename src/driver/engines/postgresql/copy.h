@@ -289,8 +289,9 @@ uint64_t hf_source_would_send(struct hf_source *source, uint64_t position, uint6
  * segment is gone, or -EAGAIN. Closes the connection. */
 int hf_source_has_wal(struct hf_source *source, uint64_t position, uint32_t timeline,
                       const char *bytes, size_t length);
-/* Whether this result of START_REPLICATION says that the server will never send that WAL. */
-bool hf_postgresql_wal_is_gone(const PGresult *result);
+/* Why the server will never stream the WAL of this START_REPLICATION: -ENOENT if the segment is
+ * gone, -ESTALE if the server refuses a segment that it still has. Returns 0 for other results. */
+int hf_postgresql_wal_error(const PGresult *result);
 /* Both wait for the server until that time, and return false or NULL if it is silent or gone. */
 bool hf_postgresql_hear(PGconn *pg, uint64_t until_ms);
 PGresult *hf_postgresql_next_result(PGconn *pg, uint64_t until_ms);

@@ -3,6 +3,7 @@
  *
  * Normal sequence: receive one segment into a draft, and put it into pg_wal, where the server looks
  * before each attempt to stream. The server needs no restore_command, credentials or keys.
+ * A segment that the source has but refuses to stream is read as a file.
  * Failure modes: an interruption loses at most the draft; a member that does not answer is skipped.
  */
 #include "driver/engines/postgresql/copy_fetch.h"
@@ -10,6 +11,7 @@
 #include <endian.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <inttypes.h>
 #include <string.h>
 #include <sys/mman.h>
 #include <sys/sendfile.h>
@@ -18,11 +20,13 @@
 #include "base/clock.h"
 #include "base/durable_file.h"
 #include "base/theirs.h"
+#include "driver/engines/postgresql/access.h"
 #include "driver/engines/postgresql/wal.h"
 
 #define ASK_MS 3000U
 #define SILENT_MS 20000U
 #define DATA_HEADER 25 /* of an XLogData message */
+#define PIECE_BYTES (256U << 10)
 
 struct hf_fetch_state *hf_fetch_state_new(int fd)
 {
@@ -176,7 +180,7 @@ int hf_fetch_prepare(struct hf_fetch *fetch, struct hf_source *source)
 
 struct stream {
     const struct hf_fetch *fetch;
-    PGconn *pg;
+    PGconn *pg; /* NULL if the WAL is read as a file */
     uint64_t at, until;
     int draft;
 };
@@ -188,7 +192,7 @@ static void confirm(const struct stream *stream)
     uint64_t position = htobe64(stream->fetch->state->next - stream->fetch->segment_bytes);
     memcpy(update + 1, &position, sizeof(position)); /* written */
     memcpy(update + 9, &position, sizeof(position)); /* flushed */
-    if (PQputCopyData(stream->pg, update, sizeof(update)) > 0)
+    if (stream->pg && PQputCopyData(stream->pg, update, sizeof(update)) > 0)
         (void)PQflush(stream->pg);
 }
 
@@ -218,12 +222,13 @@ static int store(struct stream *stream, const char *bytes, uint64_t length)
     return !fetch->on_progress || fetch->on_progress(fetch->user, stream->at) ? 0 : -EAGAIN;
 }
 
-/* Returns 0 if the server has begun to send WAL. */
+/* Returns 0 if the server has begun to send WAL, and -ESTALE if it refuses the segment. */
 static int take_result(PGconn *pg)
 {
     PGresult *result = hf_postgresql_next_result(pg, hf_monotonic_ms() + SILENT_MS);
-    int r = hf_postgresql_wal_is_gone(result) ? -ENOENT : -EAGAIN;
-    r = PQresultStatus(result) == PGRES_COPY_BOTH ? 0 : r;
+    int r = hf_postgresql_wal_error(result);
+    if (r == 0 && PQresultStatus(result) != PGRES_COPY_BOTH)
+        r = -EAGAIN;
     PQclear(result);
     return r;
 }
@@ -232,8 +237,10 @@ static int take_message(struct stream *stream)
 {
     char *message = NULL;
     int r = 0, n = PQgetCopyData(stream->pg, &message, 1);
-    if (n < 0)
-        return take_result(stream->pg) == -ENOENT ? -ENOENT : -EAGAIN;
+    if (n < 0) {
+        r = take_result(stream->pg);
+        return r < 0 ? r : -EAGAIN;
+    }
     if (n == 0)
         return hf_postgresql_hear(stream->pg, hf_monotonic_ms() + SILENT_MS) ? 0 : -EAGAIN;
     if (n > DATA_HEADER && message[0] == 'w')
@@ -260,6 +267,51 @@ static int receive(const struct hf_fetch *fetch, PGconn *pg, uint64_t until, con
     while (r == 0 && stream.at < stream.until)
         r = take_message(&stream);
     hf_ship_close(&stream.draft);
+    return r;
+}
+
+/* The source renames a segment before it reuses the file, so a piece is valid if the name still
+ * exists after the read. */
+static int read_piece(struct stream *stream, struct hf_connection *session, const char *name)
+{
+    struct hf_strbuf HF_STRBUF_CLEANUP rows;
+    struct hf_ship_path statement =
+        hf_ship_path("SELECT piece FROM pg_read_binary_file('pg_wal/%s', %" PRIu64 ", %u, true) "
+                     "piece WHERE pg_read_binary_file('pg_wal/%s', 0, 0, true) IS NOT NULL",
+                     name, stream->at % stream->fetch->segment_bytes, PIECE_BYTES, name);
+    hf_strbuf_init(&rows);
+    session->rows = &rows;
+    bool answered = hf_postgresql_own_ask(session, statement.text, hf_monotonic_ms() + SILENT_MS);
+    session->rows = NULL;
+    if (!answered || !hf_strbuf_ok(&rows))
+        return -EAGAIN;
+    size_t length = 0;
+    if (rows.length)
+        rows.data[rows.length - 1] = '\0'; /* the line's end */
+    unsigned char *bytes = PQunescapeBytea((const unsigned char *)rows.data, &length);
+    int r = !bytes ? -EAGAIN : length ? store(stream, (const char *)bytes, length) : -ENOENT;
+    PQfreemem(bytes);
+    return r;
+}
+
+/* Fetches one segment. An error that a later attempt would repeat, such as a missing privilege,
+ * counts as a missing segment. */
+static int from_file(const struct hf_fetch *fetch, uint64_t until)
+{
+    uint64_t end = fetch->state->next + fetch->segment_bytes;
+    struct stream stream = {fetch, NULL, fetch->state->next, end < until ? end : until, -1};
+    struct hf_ship_path name = hf_fetch_name(fetch, stream.at);
+    struct hf_connection session;
+    hf_connection_init(&session);
+    session.reserved = true;
+    int r = hf_postgresql_primary_session(fetch->request, "", &session) ? 0 : -EAGAIN;
+    while (r == 0 && stream.at < stream.until)
+        r = read_piece(&stream, &session, name.text);
+    /* Class 57 has the errors of a shutdown and of a cancelled statement. */
+    if (r == -EAGAIN && session.sqlstate[0] && strncmp(session.sqlstate, "57", 2) != 0)
+        r = -ENOENT;
+    hf_ship_close(&stream.draft);
+    hf_connection_close(&session);
     return r;
 }
 
@@ -313,6 +365,12 @@ int hf_fetch_some(struct hf_fetch *fetch, struct hf_source *source, uint64_t unt
                     state->holds_slot ? hf_postgresql_slot(copy) : "");
     hf_source_close(source);
     state->holds_slot = false;
+    bool may_still_have = false;
+    if (r == -ESTALE) {
+        r = from_file(fetch, until);
+        may_still_have = r == -EAGAIN;
+        r = may_still_have ? -ENOENT : r;
+    }
     if (r != -ENOENT)
         state->origin = HF_FETCH_SOURCE;
     for (unsigned k = 1; k < copy->count && !copy->leads && r == -ENOENT && state->next == before;
@@ -325,5 +383,7 @@ int hf_fetch_some(struct hf_fetch *fetch, struct hf_source *source, uint64_t unt
         r = hf_fetch_from_archive(fetch, until);
     }
     (void)hf_postgresql_remove_file(&fetch->request->engine, HF_FETCH_DRAFT);
-    return r == -ENOENT && state->next > before ? 0 : r;
+    if (r == -ENOENT && state->next > before)
+        return 0;
+    return r == -ENOENT && may_still_have ? -EAGAIN : r;
 }

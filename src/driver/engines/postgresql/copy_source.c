@@ -327,11 +327,13 @@ static PGresult *first_sent(PGconn *pg, uint64_t until_ms, struct sample *ret)
 
 /* The server refuses a segment that it still has once a checkpoint has removed a later one, or its
  * counterpart on another timeline. The SQLSTATE of that error depends on an unrelated errno. */
-bool hf_postgresql_wal_is_gone(const PGresult *result)
+int hf_postgresql_wal_error(const PGresult *result)
 {
     const char *code = PQresultErrorField(result, PG_DIAG_SQLSTATE);
     const char *where = PQresultErrorField(result, PG_DIAG_SOURCE_FUNCTION);
-    return (code && !strcmp(code, "58P01")) || (where && !strcmp(where, "CheckXLogRemoved"));
+    if (where && !strcmp(where, "CheckXLogRemoved"))
+        return -ESTALE;
+    return code && !strcmp(code, "58P01") ? -ENOENT : 0;
 }
 
 static uint64_t request_wal(struct hf_source *source, uint64_t position, uint64_t timeline,
@@ -350,7 +352,7 @@ static uint64_t request_wal(struct hf_source *source, uint64_t position, uint64_
     }
     const char *code = PQresultErrorField(result, PG_DIAG_SQLSTATE);
     const char *where = PQresultErrorField(result, PG_DIAG_SOURCE_FUNCTION);
-    uint64_t said = hf_postgresql_wal_is_gone(result) ? HF_SAID_LOG_GONE : 0;
+    uint64_t said = hf_postgresql_wal_error(result) ? HF_SAID_LOG_GONE : 0;
     /* It has no code for "not in my history" and "ahead of me", and its words may be translated. */
     if (code && where && !strcmp(code, "XX000") &&
         (!strcmp(where, "StartReplication") || !strcmp(where, "tliSwitchPoint")))

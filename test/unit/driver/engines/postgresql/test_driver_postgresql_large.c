@@ -239,20 +239,61 @@ static void missing_wal_comes_from_another_member(void **unused)
 
 /* A checkpoint can leave a segment for the archiver and remove a later one. The primary then
  * refuses to send the file that it still has. */
-static void refused_wal_counts_as_missing(void **unused)
+static void refuse_wal_to(unsigned m)
+{
+    crash(m);
+    unwatch(A);
+    write_segments(A, 8);
+    sql(A, LOCAL "INSERT INTO t VALUES (1)");
+    SHELL("cd %s; cp -a pg_wal kept", data(A));
+    remove_wal(A);
+    SHELL("cd %s; cp -an kept/0* pg_wal", data(A));
+}
+
+static void forbid_reading_files(void)
+{
+    sql(A, LOCAL "REVOKE ALL ON FUNCTION pg_read_binary_file(text, bigint, bigint, boolean) FROM "
+                 "holdfast_replication");
+}
+
+static bool catches_up_or_gives_up(unsigned m)
+{
+    last = server_probe_next(&streams[m]);
+    return last.copies.said & HF_SAID_LOG_GONE || sql(m, "SELECT sum(n) FROM t") == 10;
+}
+
+static void refused_wal_is_read_as_a_file(void **unused)
+{
+    (void)unused;
+    configure("bytea_output = escape\n");
+    start_members(2);
+    refuse_wal_to(B);
+    start(B, HF_DATA_SPARE);
+    UNTIL(catches_up_or_gives_up(B));
+    assert_false(last.copies.said & HF_SAID_LOG_GONE);
+}
+
+static void unreadable_refused_wal_comes_from_another_member(void **unused)
 {
     (void)unused;
     configure("");
     start_members(3);
-    crash(C);
-    unwatch(A);
-    write_segments(A, 8);
-    sql(A, "INSERT INTO t VALUES (1)");
-    SHELL("cd %s; cp -a pg_wal kept", data(A));
-    remove_wal(A);
-    SHELL("cd %s; cp -an kept/0* pg_wal", data(A));
+    refuse_wal_to(C);
+    forbid_reading_files();
     start(C, HF_DATA_SPARE);
     expect_sum(C, 10);
+}
+
+static void unreadable_refused_wal_needs_a_rebuild(void **unused)
+{
+    (void)unused;
+    configure("");
+    start_members(2);
+    refuse_wal_to(B);
+    forbid_reading_files();
+    start(B, HF_DATA_SPARE);
+    UNTIL(catches_up_or_gives_up(B));
+    assert_true(last.copies.said & HF_SAID_LOG_GONE);
 }
 
 /* B takes over from A, and archives its timeline. C knows nothing of that. */
@@ -549,7 +590,9 @@ static int tests(void)
         TEST(wal_arrives_during_replay),
         TEST(fetched_wal_counts_in_an_election),
         TEST(missing_wal_comes_from_another_member),
-        TEST(refused_wal_counts_as_missing),
+        TEST(refused_wal_is_read_as_a_file),
+        TEST(unreadable_refused_wal_comes_from_another_member),
+        TEST(unreadable_refused_wal_needs_a_rebuild),
         TEST(slow_replay_returns_to_streaming),
         TEST(fetching_replica_stays_silent),
         TEST(missing_wal_comes_from_the_archive),
