@@ -171,7 +171,10 @@ bool hf_catch_up_poll(struct hf_catch_up *catch_up, uint64_t replayed)
                     hf_monotonic_ms());
     hf_advance_text(&catch_up->advance, amount, sizeof(amount));
     const char *origin = state->origin == HF_FETCH_ARCHIVE ? "the backups" : "another member";
-    if (state->origin == HF_FETCH_SOURCE || state->status == -ENOENT)
+    if (state->awaits_file && state->status == -EAGAIN)
+        hf_cut(catch_up->text, sizeof(catch_up->text), "%.*s", (int)sizeof(catch_up->text),
+               state->error.text);
+    else if (state->origin == HF_FETCH_SOURCE || state->status == -ENOENT)
         catch_up->text[0] = '\0';
     else if (state->status == -EIO)
         hf_cut(catch_up->text, sizeof(catch_up->text), "cannot catch up from %s: %.*s", origin,

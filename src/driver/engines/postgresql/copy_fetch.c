@@ -294,9 +294,21 @@ static int read_piece(struct stream *stream, struct hf_connection *session, cons
     return r;
 }
 
+/* The SQLSTATE classes are those of a lost connection, a recovery conflict, a lack of resources
+ * and a shutdown. */
+static bool is_temporary(const struct hf_connection *session)
+{
+    static const char *const classes[] = {"08", "40", "53", "57"};
+    for (size_t n = 0; n < sizeof(classes) / sizeof(classes[0]); n++) {
+        if (strncmp(session->sqlstate, classes[n], 2) == 0)
+            return true;
+    }
+    return !session->sqlstate[0] && !session->unauthenticated;
+}
+
 /* Fetches one segment. An error that a later attempt would repeat, such as a missing privilege,
- * counts as a missing segment. */
-static int from_file(const struct hf_fetch *fetch, uint64_t until)
+ * counts as a missing segment. `error` gets the cause of -EAGAIN. */
+static int from_file(const struct hf_fetch *fetch, uint64_t until, struct hf_error *error)
 {
     uint64_t end = fetch->state->next + fetch->segment_bytes;
     struct stream stream = {fetch, NULL, fetch->state->next, end < until ? end : until, -1};
@@ -307,9 +319,13 @@ static int from_file(const struct hf_fetch *fetch, uint64_t until)
     int r = hf_postgresql_primary_session(fetch->request, "", &session) ? 0 : -EAGAIN;
     while (r == 0 && stream.at < stream.until)
         r = read_piece(&stream, &session, name.text);
-    /* Class 57 has the errors of a shutdown and of a cancelled statement. */
-    if (r == -EAGAIN && session.sqlstate[0] && strncmp(session.sqlstate, "57", 2) != 0)
+    if (r == -EAGAIN && !is_temporary(&session))
         r = -ENOENT;
+    const char *fatal = strstr(session.text, "FATAL:  ");
+    hf_error_set(error, "cannot read the WAL segment %s from the upstream server: %s", name.text,
+                 fatal             ? fatal
+                 : session.text[0] ? session.text
+                                   : "timed out");
     hf_ship_close(&stream.draft);
     hf_connection_close(&session);
     return r;
@@ -365,11 +381,12 @@ int hf_fetch_some(struct hf_fetch *fetch, struct hf_source *source, uint64_t unt
                     state->holds_slot ? hf_postgresql_slot(copy) : "");
     hf_source_close(source);
     state->holds_slot = false;
-    bool may_still_have = false;
+    struct hf_error error;
+    bool unread = false;
     if (r == -ESTALE) {
-        r = from_file(fetch, until);
-        may_still_have = r == -EAGAIN;
-        r = may_still_have ? -ENOENT : r;
+        r = from_file(fetch, until, &error);
+        unread = r == -EAGAIN;
+        r = unread ? -ENOENT : r;
     }
     if (r != -ENOENT)
         state->origin = HF_FETCH_SOURCE;
@@ -383,7 +400,10 @@ int hf_fetch_some(struct hf_fetch *fetch, struct hf_source *source, uint64_t unt
         r = hf_fetch_from_archive(fetch, until);
     }
     (void)hf_postgresql_remove_file(&fetch->request->engine, HF_FETCH_DRAFT);
-    if (r == -ENOENT && state->next > before)
-        return 0;
-    return r == -ENOENT && may_still_have ? -EAGAIN : r;
+    r = r == -ENOENT && state->next > before ? 0 : r;
+    unread = unread && r == -ENOENT;
+    if (unread)
+        state->error = error;
+    state->awaits_file = unread;
+    return unread ? -EAGAIN : r;
 }

@@ -23,6 +23,7 @@ struct hf_fetch_state {
     _Atomic int origin;
     _Atomic int status; /* of the last attempt of copy_catch_up.c */
     _Atomic bool holds_slot;
+    _Atomic bool awaits_file; /* only the source has the next segment; `error` says why it waits */
     struct hf_error error;
 };
 

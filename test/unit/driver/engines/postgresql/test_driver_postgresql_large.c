@@ -8,6 +8,7 @@
 #define SMALL_WAL "min_wal_size = 2MB\nmax_wal_size = 1GB\n"
 #define LIMITED "max_slot_wal_keep_size = 6MB\n"
 #define DIGEST "SELECT abs(sum(hashtext(wide::text))) FROM wide"
+#define READ_FILE "pg_catalog.pg_read_binary_file(text, bigint, bigint, boolean)"
 #define BALLAST "global/999999" /* pg_rewind extends this file after those of the tables */
 
 static void configure(const char *settings)
@@ -252,8 +253,7 @@ static void refuse_wal_to(unsigned m)
 
 static void forbid_reading_files(void)
 {
-    sql(A, LOCAL "REVOKE ALL ON FUNCTION pg_read_binary_file(text, bigint, bigint, boolean) FROM "
-                 "holdfast_replication");
+    sql(A, LOCAL "REVOKE ALL ON FUNCTION " READ_FILE " FROM holdfast_replication");
 }
 
 static bool catches_up_or_gives_up(unsigned m)
@@ -269,6 +269,23 @@ static void refused_wal_is_read_as_a_file(void **unused)
     start_members(2);
     refuse_wal_to(B);
     start(B, HF_DATA_SPARE);
+    UNTIL(catches_up_or_gives_up(B));
+    assert_false(last.copies.said & HF_SAID_LOG_GONE);
+}
+
+static void refused_wal_outlasts_a_temporary_error(void **unused)
+{
+    (void)unused;
+    configure("");
+    start_members(2);
+    refuse_wal_to(B);
+    sql(A, LOCAL "ALTER FUNCTION " READ_FILE " RENAME TO kept; CREATE FUNCTION " READ_FILE
+                 " RETURNS bytea LANGUAGE plpgsql AS 'BEGIN RAISE out_of_memory; END'");
+    start(B, HF_DATA_SPARE);
+    UNTIL(catches_up_or_gives_up(B) || strstr(last.text, "cannot read the WAL segment"));
+    assert_non_null(strstr(last.text, "out_of_memory"));
+    sql(A, LOCAL "CREATE OR REPLACE FUNCTION " READ_FILE
+                 " RETURNS bytea LANGUAGE sql AS 'SELECT kept($1, $2, $3, $4)'");
     UNTIL(catches_up_or_gives_up(B));
     assert_false(last.copies.said & HF_SAID_LOG_GONE);
 }
@@ -591,6 +608,7 @@ static int tests(void)
         TEST(fetched_wal_counts_in_an_election),
         TEST(missing_wal_comes_from_another_member),
         TEST(refused_wal_is_read_as_a_file),
+        TEST(refused_wal_outlasts_a_temporary_error),
         TEST(unreadable_refused_wal_comes_from_another_member),
         TEST(unreadable_refused_wal_needs_a_rebuild),
         TEST(slow_replay_returns_to_streaming),
