@@ -15,9 +15,13 @@
 #define ASK_MS 2000U
 #define FREEZE_MS 20U
 
-/* Holdfast's own sessions can hold the locks, and the statement that waits for them is its own. */
+/* Holdfast's own sessions can hold the locks, and the statement that waits for them is its own.
+ * A client that is logging in or out may be the clone. A running event also shows 'Connect'. */
 static const char busy_clients[] =
-    "COMMAND NOT IN ('Sleep', 'Daemon') AND COMMAND NOT LIKE 'Binlog Dump%' AND "
+    "COMMAND NOT IN ('Sleep', 'Daemon', 'Reset Connection') AND COMMAND NOT LIKE 'Binlog Dump%' "
+    "AND "
+    "NOT (COMMAND = 'Connect' AND INFO IS NULL AND (HOST LIKE '%:%' OR USER = 'unauthenticated "
+    "user')) AND "
     "COMMAND <> 'clone' AND USER <> 'system user' AND IFNULL(INFO, '') NOT IN "
     "('FLUSH TABLES WITH READ LOCK', 'SET GLOBAL super_read_only = 1') AND "
     "ID NOT IN (SELECT IFNULL(IS_USED_LOCK(" HF_MARIADB_BACKUP_LOCK "), 0))";

@@ -1,4 +1,6 @@
-/* The stop of a primary for a switchover. With HF_MYSQL_BINDIR, the server is MySQL. */
+/* How a primary stops its writes, for a switchover or a clone. With HF_MYSQL_BINDIR, the server is
+ * MySQL. */
+#include <arpa/inet.h>
 #include <stdlib.h>
 #include <sys/mount.h>
 
@@ -8,6 +10,8 @@
 #define BATCHES_MIN 20U /* of 10,000 rows */
 #define BATCH_MS 4000U  /* a stop does not report a short rollback */
 #define REPLICA_LOGIN "holdfast_sync_9"
+#define SESSIONS "SELECT COUNT(*) FROM information_schema.PROCESSLIST WHERE "
+#define LOGS_IN "COMMAND = 'Connect' AND USER = 'unauthenticated user'"
 #define LATE_SESSIONS 40U
 #define ROUNDS 5U /* the server's shutdown decides a race */
 
@@ -119,6 +123,26 @@ static void no_commit_follows_the_final_position(void **state)
     }
 }
 
+/* The clone opens several connections while the driver ends the sessions that block its lock. */
+static void the_lock_for_a_clone_spares_a_login(void **state)
+{
+    struct sockaddr_in server = {.sin_family = AF_INET, .sin_port = htons(3306)};
+    struct hf_mariadb lock = {0};
+    int login = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
+    (void)state;
+    sql(&primary, "SET GLOBAL event_scheduler = ON, GLOBAL connect_timeout = 3600");
+    sql(&primary, "CREATE EVENT d.slow ON SCHEDULE AT NOW() DO UPDATE d.t SET n = SLEEP(3600)");
+    wait_for(&primary, SESSIONS "STATE = 'User sleep'", "1");
+    assert_int_equal(inet_pton(AF_INET, primary.address, &server.sin_addr), 1);
+    assert_int_equal(connect(login, (const struct sockaddr *)&server, sizeof(server)), 0);
+    wait_for(&primary, SESSIONS LOGS_IN, "1");
+    assert_true(hf_dialect(&primary)->donate(&lock, &primary, true, true));
+    wait_for(&primary, SESSIONS "STATE = 'User sleep'", "0");
+    assert_string_equal(sql(&primary, SESSIONS LOGS_IN), "1");
+    hf_mariadb_close(&lock);
+    (void)close(login);
+}
+
 static int set_up(void **state)
 {
     struct watch creation = {.until_ms = hf_monotonic_ms() + 10ULL * DEADLINE_MS};
@@ -158,7 +182,10 @@ static int all(void)
         cmocka_unit_test(a_backup_or_table_lock_does_not_get_it_killed),
         cmocka_unit_test(a_large_transaction_is_rolled_back_while_it_serves),
         cmocka_unit_test(no_commit_follows_the_final_position),
+        cmocka_unit_test(the_lock_for_a_clone_spares_a_login),
     };
+    if (!getenv("HF_MYSQL_BINDIR"))
+        cmocka_set_skip_filter("*clone*"); /* MariaDB has none */
     return cmocka_run_group_tests(tests, set_up, NULL);
 }
 
