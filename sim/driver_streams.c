@@ -79,6 +79,7 @@ void sim_driver_stream(struct sim_world *world, const struct sim_event *event)
     } else {
         answer.step.status = probe ? probed(real, i, sim_has_disks(world, event->node, i))
                                    : written(seen, real, hangs);
+        answer.step.recovers = probe && answer.step.status == HF_STEP_OK && real->recovers;
     }
     uint64_t again = watch ? 700 : event->b;
     if (watch && !seen)

@@ -193,7 +193,7 @@ static void outage_precedes_rejoining_voter(struct sim_world *world, unsigned va
     stall(world, 1, true, false);
 }
 
-/* The server tries a crash recovery, and exits when that fails. */
+/* The server gives no answer for some time before it exits. */
 static void outage_precedes_exit(struct sim_world *world, unsigned variant)
 {
     sim_sick_set(world, 0, 1, SIM_SICK_SLOW);
@@ -202,6 +202,23 @@ static void outage_precedes_exit(struct sim_world *world, unsigned variant)
     sim_engine_exit(world, 0, 1);
     expect_outage(world, 1, 2000);
     sim_sick_set(world, 0, 1, SIM_SICK_NOT);
+}
+
+/* A crash recovery makes progress for a minute. It then fails or, in odd variants, stalls. */
+static void outage_includes_recovery(struct sim_world *world, unsigned variant)
+{
+    uint32_t timeout_ms = sim_state_of(world)->spec.instances[1].health.timeout_ms;
+    world->node[0].real[1].recovers = true;
+    pass(world, timeout_ms / 3 + 60000 + 100 * variant);
+    expect(world, hf_copy_leader(sim_state_of(world), 0) == 1, "the recovery is not interrupted");
+    if (variant % 2) {
+        sim_sick_set(world, 0, 1, SIM_SICK_SILENT);
+        pass(world, timeout_ms);
+    } else {
+        sim_engine_exit(world, 0, 1);
+    }
+    world->node[0].real[1].recovers = false;
+    expect_outage(world, 1, 60000 - timeout_ms / 3);
 }
 
 static void outage_precedes_failed_restart(struct sim_world *world, unsigned variant)
@@ -494,6 +511,7 @@ const struct sim_story sim_partial_stories[] = {
     {"an outage precedes the exit", outage_precedes_exit, {QUORUM}},
     {"an outage precedes a returning voter", outage_precedes_returning_voter, {QUORUM}},
     {"an outage precedes a rejoining voter", outage_precedes_rejoining_voter, {QUORUM}},
+    {"an outage includes the crash recovery", outage_includes_recovery, {QUORUM}},
     {"a stall is tolerated", stall_is_tolerated, {QUORUM}},
     {"a stall is tolerated: two required", stall_is_tolerated, {TRIO, .required = 2}},
     {"a stall follows the primary", stall_follows_primary, {QUORUM}},

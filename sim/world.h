@@ -132,6 +132,7 @@ struct sim_real {
     uint32_t mounts;  /* how often it was mounted */
     uint32_t engine;  /* generation + 1, 0 = no process */
     bool ready;       /* accepts clients */
+    bool recovers;    /* from a crash, with progress */
     bool degraded;    /* with the settings of its degraded profile */
     bool address;
     uint8_t broken;                       /* enum sim_broken: what does not work here */

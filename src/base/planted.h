@@ -123,6 +123,7 @@
     X(STALL_IGNORED, 0, "a primary that runs but cannot commit is not replaced")                   \
     X(ONE_OBSERVER_DEPOSES, 0, "one replica with a broken link deposes the primary")               \
     X(NO_BACKOFF, 0, "repeated failures do not delay a failover or a readmission")                 \
+    X(RECOVERY_IS_NO_OUTAGE, 0, "an outage omits a crash recovery that failed")                    \
     X(EXIT_BEGINS_OUTAGE, 0, "an outage omits the silence before the exit of a server")            \
     X(FAULTY_VOUCHES, 0, "a failed replica's last report shows a lost primary as available")       \
     X(MINORITY_RELEASES, 0, "a lost replica counts as released, although no majority can do so")   \

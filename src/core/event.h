@@ -112,6 +112,7 @@ struct hf_event_step {
         uint64_t companions_bad; /* companions: the set of those that are down, and 8 bits further
                                     up of those that keep failing */
         uint64_t stamp;          /* mount: the lowest data stamp; stamp: the one written */
+        uint64_t recovers;       /* probe: the server is in a crash recovery that makes progress */
         uint64_t place;          /* heartbeat: where it stands on the disk */
         uint64_t silent_ms; /* heartbeat watch: see enum hf_step; key watch: it rests so long */
     };

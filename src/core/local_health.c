@@ -214,9 +214,13 @@ void hf_local_health(struct hf_core *core, uint16_t i)
     if (hf_local_unsupervised(core, i))
         return;
     watch_path(core, i);
-    if (!waits_for_nfs(core, i) && silent(core, i, HF_STEP_NO_ANSWER,
-                                          local->probe_ok_ms + timeout_ms, local->engine_sick.text))
+    if (!waits_for_nfs(core, i) &&
+        silent(core, i, HF_STEP_NO_ANSWER, local->probe_ok_ms + timeout_ms,
+               local->engine_sick.text)) {
+        if (local->recovers_ms) /* the recovery has stalled */
+            local->event_wall_ms -= local->probe_ok_ms - local->recovers_ms;
         return;
+    }
     if (spec->disk_count && silent(core, i, HF_STEP_DISK_IO, local->key_ok_ms + KEY_SILENCE_MS,
                                    "the disk is not responding")) {
         local->event_wall_ms -= KEY_SILENCE_MS;
@@ -248,7 +252,7 @@ void hf_local_watch(struct hf_core *core, uint16_t i)
     if (!local->probe_id) {
         local->probe_id = hf_emit_step(core, HF_STEP_PROBE, i, 0, spec->health.timeout_ms / 3);
         local->probe_ok_ms = core->now_ms;
-        local->slow_since_ms = local->unanswered_ms = 0;
+        local->slow_since_ms = local->unanswered_ms = local->recovers_ms = 0;
         memset(&local->engine_sick, 0, sizeof(local->engine_sick));
     }
     if (!local->disk_id && hf_spec_has_data(spec) && counts(core, i, HF_STEP_DISK_IO)) {
@@ -302,12 +306,16 @@ void hf_local_probed(struct hf_core *core, uint16_t i, const struct hf_event_ste
         hf_local_fail(core, i, step->status, step->text);
     if (step->status == HF_STEP_NO_ANSWER && !local->engine_sick.status)
         hf_keep_text(local->engine_sick.text, step->text); /* for when it has lasted long enough */
+    uint64_t since_ms = local->unanswered_ms ? local->unanswered_ms : core->now_ms;
     if (step->status != HF_STEP_OK && !sick) {
-        local->unanswered_ms = local->unanswered_ms ? local->unanswered_ms : core->now_ms;
+        local->unanswered_ms = since_ms;
         return;
     }
+    /* A recovery that makes progress is healthy, but the server serves nobody. */
+    bool recovers = step->recovers && !HF_PLANTED(RECOVERY_IS_NO_OUTAGE);
     local->probe_ok_ms = core->now_ms;
-    local->slow_since_ms = local->unanswered_ms = 0;
+    local->slow_since_ms = 0;
+    local->unanswered_ms = local->recovers_ms = recovers ? since_ms : 0;
     if (sick && counts(core, i, step->status))
         note(core, &local->engine_sick, step);
     else

@@ -214,6 +214,7 @@ struct hf_local {
     uint32_t write_timeout_ms; /* for which the disk check was started */
     uint64_t slow_since_ms;    /* no answer since, but progress; 0 = it answers */
     uint64_t unanswered_ms;    /* no answer since, with or without progress; 0 = it answers */
+    uint64_t recovers_ms;      /* the same, once a crash recovery has made progress */
     struct hf_symptom engine_sick, disk_sick;
     uint64_t watched_version; /* configuration that probe and disk check were begun with */
     uint64_t stop_by_ms;      /* the promise: stopped by then, 0 = none */

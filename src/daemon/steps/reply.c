@@ -104,6 +104,8 @@ static void fill_found(const struct hf_driver_reply *reply, bool address, struct
         ret->unstamped = reply->stamp.missing;
     } else if (reply->op == HF_OP_COMPANIONS) {
         ret->companions_bad = reply->companions.down | (uint64_t)reply->companions.failing << 8;
+    } else if (reply->op == HF_OP_ENGINE_PROBE) {
+        ret->recovers = reply->status == HF_DRV_RECOVERS;
     } else if (reply->op == HF_OP_KEY_WATCH) {
         ret->silent_ms = reply->key_watch.rest_ms;
     } else if (reply->op == HF_OP_ENGINE_COPIES || reply->op == HF_OP_ENGINE_START) {
