@@ -16,14 +16,15 @@
 #define FREEZE_MS 20U
 
 /* Holdfast's own sessions can hold the locks, and the statement that waits for them is its own.
- * A client that is logging in or out may be the clone. A running event also shows 'Connect'. */
+ * A client that is logging in or out may be the clone, and another replica may wait for its turn.
+ * A running event also shows 'Connect'. */
 static const char busy_clients[] =
-    "COMMAND NOT IN ('Sleep', 'Daemon', 'Reset Connection') AND COMMAND NOT LIKE 'Binlog Dump%' "
-    "AND "
-    "NOT (COMMAND = 'Connect' AND INFO IS NULL AND (HOST LIKE '%:%' OR USER = 'unauthenticated "
-    "user')) AND "
-    "COMMAND <> 'clone' AND USER <> 'system user' AND IFNULL(INFO, '') NOT IN "
+    "COMMAND NOT IN ('Sleep', 'Daemon', 'Reset Connection', 'clone') AND "
+    "COMMAND NOT LIKE 'Binlog Dump%' AND USER <> 'system user' AND "
+    "NOT (COMMAND = 'Connect' AND INFO IS NULL AND "
+    "(HOST LIKE '%:%' OR USER = 'unauthenticated user')) AND IFNULL(INFO, '') NOT IN "
     "('FLUSH TABLES WITH READ LOCK', 'SET GLOBAL super_read_only = 1') AND "
+    "IFNULL(INFO, '') NOT LIKE '" HF_MYSQL_AWAITS_TURN "%' AND "
     "ID NOT IN (SELECT IFNULL(IS_USED_LOCK(" HF_MARIADB_BACKUP_LOCK "), 0))";
 
 /* super_read_only allows the commit of a prepared XA transaction. */

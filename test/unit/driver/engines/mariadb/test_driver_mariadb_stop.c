@@ -5,6 +5,7 @@
 #include <sys/mount.h>
 
 #include "base/cut.h"
+#include "driver/engines/mysql/mysql.h"
 #include "test_driver_mariadb_pair.h"
 
 #define BATCHES_MIN 20U /* of 10,000 rows */
@@ -124,10 +125,11 @@ static void no_commit_follows_the_final_position(void **state)
 }
 
 /* The clone opens several connections while the driver ends the sessions that block its lock. */
-static void the_lock_for_a_clone_spares_a_login(void **state)
+static void the_read_lock_spares_clones(void **state)
 {
     struct sockaddr_in server = {.sin_family = AF_INET, .sin_port = htons(3306)};
     struct hf_mariadb lock = {0};
+    struct hf_mariadb next_replica;
     int login = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
     (void)state;
     sql(&primary, "SET GLOBAL event_scheduler = ON, GLOBAL connect_timeout = 3600");
@@ -136,10 +138,15 @@ static void the_lock_for_a_clone_spares_a_login(void **state)
     assert_int_equal(inet_pton(AF_INET, primary.address, &server.sin_addr), 1);
     assert_int_equal(connect(login, (const struct sockaddr *)&server, sizeof(server)), 0);
     wait_for(&primary, SESSIONS LOGS_IN, "1");
+    mariadb_query(&primary, "SELECT 1", NULL, 0, &next_replica);
+    (void)hf_mariadb_ask(&next_replica, HF_MYSQL_AWAITS_TURN " SLEEP(3600)", 0);
+    wait_for(&primary, SESSIONS "STATE = 'User sleep'", "2");
     assert_true(hf_dialect(&primary)->donate(&lock, &primary, true, true));
-    wait_for(&primary, SESSIONS "STATE = 'User sleep'", "0");
+    wait_for(&primary, SESSIONS "LEFT(INFO, 6) = 'UPDATE'", "0");
+    assert_string_equal(sql(&primary, SESSIONS "STATE = 'User sleep' AND COMMAND = 'Query'"), "1");
     assert_string_equal(sql(&primary, SESSIONS LOGS_IN), "1");
     hf_mariadb_close(&lock);
+    hf_mariadb_close(&next_replica);
     (void)close(login);
 }
 
@@ -182,7 +189,7 @@ static int all(void)
         cmocka_unit_test(a_backup_or_table_lock_does_not_get_it_killed),
         cmocka_unit_test(a_large_transaction_is_rolled_back_while_it_serves),
         cmocka_unit_test(no_commit_follows_the_final_position),
-        cmocka_unit_test(the_lock_for_a_clone_spares_a_login),
+        cmocka_unit_test(the_read_lock_spares_clones),
     };
     if (!getenv("HF_MYSQL_BINDIR"))
         cmocka_set_skip_filter("*clone*"); /* MariaDB has none */
