@@ -10,7 +10,7 @@
  * complete segments that the source has removed or may soon remove (copy_fetch.c). It frees the
  * slot in between, so that streaming can resume.
  * Failure modes: a segment is gone everywhere -> the caller rebuilds the replica; the archive
- * cannot be read -> the same after GIVE_UP_MS, unless the copy would come from another site.
+ * cannot be read -> the same after 5 minutes, unless the copy would come from another site.
  */
 #include "driver/engines/postgresql/copy_catch_up.h"
 
@@ -27,7 +27,6 @@
 #define POLL_MS 1000U
 #define ASK_MS 3000U
 #define RETRY_MS 5000U
-#define GIVE_UP_MS 300000U
 #define SPARE_SEGMENTS 3U
 #define IDLE 1 /* a status: there is nothing to fetch now */
 
@@ -132,6 +131,8 @@ static int run(const struct hf_driver_request *request, unsigned option)
             began = source.began;
             r = find_start(&fetch, &source);
         }
+        if (r < 0)
+            fetch.state->awaits_file = false;
         fetch.state->status = r = r < 0 ? r : fetch_batch(&fetch, &source, &probe);
         hf_source_close(&source);
         if (r != 0)
@@ -205,7 +206,7 @@ bool hf_catch_up_has_failed(struct hf_catch_up *catch_up, uint64_t waits_ms)
     uint64_t since_ms =
         catch_up->advance.moved_ms > waits_ms ? catch_up->advance.moved_ms : waits_ms;
     return catch_up->advance.started &&
-           hf_monotonic_ms() >= since_ms + (status == IDLE ? RETRY_MS : GIVE_UP_MS);
+           hf_monotonic_ms() >= since_ms + (status == IDLE ? RETRY_MS : HF_FETCH_GIVE_UP_MS);
 }
 
 void hf_catch_up_end(struct hf_catch_up *catch_up)

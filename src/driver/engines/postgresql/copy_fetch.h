@@ -12,6 +12,7 @@
 #define HF_FETCH_DRAFT "pg_wal/holdfast-fetched"
 /* While this file exists, pg_wal may have more WAL than the server reports as received. */
 #define HF_FETCH_MARKER "pg_wal/holdfast-fetching"
+#define HF_FETCH_GIVE_UP_MS 300000U /* for a segment that exists but cannot be read */
 #define HF_FETCH_BATCH_BYTES (UINT64_C(128) << 20)
 
 enum hf_fetch_origin { HF_FETCH_SOURCE, HF_FETCH_MEMBER, HF_FETCH_ARCHIVE };

@@ -161,7 +161,8 @@ static bool tell_progress(void *argument, uint64_t position)
     hf_advance_note(&r->advance, position - state->first, state->goal - state->first,
                     hf_monotonic_ms());
     hf_advance_text(&r->advance, amount, sizeof(amount));
-    return hf_copy_tell(r->send, r->user, "rewinding: fetching WAL: %s", amount) >= 0;
+    return hf_copy_tell(r->send, r->user, "rewinding: fetching WAL: %s",
+                        state->awaits_file ? state->error.text : amount) >= 0;
 }
 
 /* Waits until the same source answers, and has flushed the WAL up to the goal. */
@@ -211,10 +212,16 @@ static int fetch_wal(struct rewind *r, struct hf_source *source)
     while (result == 0 && has_segment(fetch, state->next))
         state->first = state->next += fetch->segment_bytes;
     state->goal = source->position;
+    uint64_t until_ms = hf_monotonic_ms() + HF_FETCH_GIVE_UP_MS;
     while (result == 0 && state->next < state->goal) {
+        uint64_t before = state->next;
         if (!source->connection.pg && !reconnect(r, source))
             return -EAGAIN;
         result = hf_fetch_some(fetch, source, state->goal);
+        if (!state->awaits_file || state->next > before)
+            until_ms = hf_monotonic_ms() + HF_FETCH_GIVE_UP_MS;
+        if (!hf_left_ms(until_ms))
+            return refuse(r->error, state->error.text);
         if (result == -EAGAIN) {
             hf_process_sleep(hf_monotonic_ms() + AGAIN_MS);
             result = 0;
