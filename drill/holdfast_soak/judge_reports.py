@@ -185,14 +185,20 @@ def _of_absence(node: str, quorum: bool, start: float, end: float) -> Incident:
     return Incident(f"the absence of {node} from the cluster", start, end, names, names)
 
 
+def _is_requested(history: History, since: float) -> bool:
+    """A restore sends no alert. Nor does a switchover that succeeds."""
+    moved = any(last.acknowledged <= since < first.acknowledged for last, first in failovers(history.served))
+    return any(start < since < end and (stage.steps[-1].kind.restores
+                                        or (stage.steps[-1].name == "switchover" and moved))
+               for stage, start, end in history.stages())
+
+
 def incidents(history: History) -> Iterator[Incident]:
     if not history.planned:
         yield from map(_of_change, changes(history.own))
     reported_s = history.notice_s + UNREPORTED_S
     for gap in gaps(history.served, history.start, history.end):
-        requested = any(stage.steps[-1].kind.restores and start < gap.start < end
-                        for stage, start, end in history.stages())
-        if gap.seconds > reported_s and not requested:
+        if gap.seconds > reported_s and not _is_requested(history, gap.start):
             primary = between(history.served, 0, gap.start)[-1].node
             yield Incident(f"the outage of {gap.seconds:.0f} s", *gap, partial(_tells_outage, primary), _is_critical)
     for stage, start, end in history.stages():

@@ -440,6 +440,14 @@ class Alerts(Case):
             self.rejects(replace(history, alerts=wrong), "no-alert")
         self.accepts(played("hung-server/db2", 4, layout=PAIR, alerts=[]))
 
+    def test_only_a_successful_switchover_needs_no_alert(self):
+        def unalerted(fault, outage, then):
+            return played(f"{fault}/db1", outage, then, SHARED, TOLERANT, at=FAULT + 1, alerts=[])
+        self.accepts(unalerted("switchover", 12, "db2"))
+        self.rejects(unalerted("switchover", 12, "db1'"), "no-alert")
+        self.rejects(unalerted("switchover", 17, "db2"), "no-service")
+        self.rejects(unalerted("kill-server", 9, "db2"), "no-alert")
+
     def test_an_earlier_alert_counts_only_while_its_incident_is_open(self):
         history = played("hung-server/db1,db2", REPAIRED - FAULT, layout=PAIR, earlier_alerts=2)
         earlier = alert("not-served", at=50, severity="critical")
