@@ -3,10 +3,9 @@
  *
  * Deterministic: one seed, one event queue in virtual time (microseconds), one source of chance.
  * The pieces: world.c (time and queue), group*.c (rings, agreed order, virtual synchrony),
- * conf.c (corosync.conf), node.c
- * (power, daemon, actions of the core), journal.c (what a power cut leaves), driver.c (the steps),
- * client.c (engines that write, clients that commit), check_*.c (the invariants), record.c (event
- * logs, replayed), trace.c (text).
+ * conf.c (corosync.conf), node.c (power, daemon, actions of the core), journal.c (what a power cut
+ * leaves), driver.c (the steps), client.c (engines that write, clients that commit), check_*.c (the
+ * invariants), record.c (event logs, replayed), trace.c (text).
  */
 #ifndef HF_SIM_WORLD_H
 #define HF_SIM_WORLD_H

@@ -168,6 +168,7 @@ unit_tests = {
   'driver/engines/postgresql/test_driver_postgresql_module': [driver],
   'driver/engines/postgresql/test_driver_postgresql_repair': [driver],
   'driver/engines/postgresql/test_driver_postgresql_large': [driver],
+  'driver/engines/postgresql/test_driver_postgresql_refused_wal': [driver],
   'driver/engines/postgresql/test_driver_postgresql_rebuild': [driver],
   'driver/engines/postgresql/test_driver_postgresql_site': [driver],
   'driver/engines/postgresql/test_driver_postgresql_prepared': [driver],
@@ -285,6 +286,7 @@ helpers = {
   'test_driver_postgresql_module': files('unit/driver/engines/postgresql/test_driver_postgresql_server.c'),
   'test_driver_postgresql_repair': files('unit/driver/engines/postgresql/test_driver_postgresql_server.c'),
   'test_driver_postgresql_large': files('unit/driver/engines/postgresql/test_driver_postgresql_server.c'),
+  'test_driver_postgresql_refused_wal': files('unit/driver/engines/postgresql/test_driver_postgresql_server.c'),
   'test_driver_postgresql_rebuild': files('unit/driver/engines/postgresql/test_driver_postgresql_server.c'),
   'test_driver_postgresql_site': files('unit/driver/engines/postgresql/test_driver_postgresql_server.c'),
   'test_driver_postgresql_profile': files('unit/driver/engines/postgresql/test_driver_postgresql_server.c'),
@@ -323,6 +325,7 @@ slow += 'test_driver_postgresql_promotion'
 slow += 'test_driver_postgresql_members'
 slow += 'test_driver_postgresql_repair'
 slow += 'test_driver_postgresql_large'
+slow += 'test_driver_postgresql_refused_wal'
 slow += ['test_core_arrange', 'test_place']
 foreach path, libraries : unit_tests
   name = path.split('/')[-1]

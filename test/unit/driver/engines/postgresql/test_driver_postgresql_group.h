@@ -258,7 +258,7 @@ static void start_members(size_t count)
 }
 
 /* B takes over, and lacks the row 100. */
-static void diverge(void)
+static inline void diverge(void)
 {
     detach(B);
     sql(A, LOCAL "INSERT INTO t VALUES (100)");

@@ -1,30 +1,13 @@
 /* Copies, catch-ups and rewinds that outlast the primary's WAL, or the primary itself. */
-#include "test_driver_postgresql_group.h"
+#include "test_driver_postgresql_small_wal.h"
 
 #include <sys/wait.h>
 
 #include "base/cut.h"
 
-#define SMALL_WAL "min_wal_size = 2MB\nmax_wal_size = 1GB\n"
 #define LIMITED "max_slot_wal_keep_size = 6MB\n"
 #define DIGEST "SELECT abs(sum(hashtext(wide::text))) FROM wide"
-#define READ_FILE "pg_catalog.pg_read_binary_file(text, bigint, bigint, boolean)"
 #define BALLAST "global/999999" /* pg_rewind extends this file after those of the tables */
-
-static void configure(const char *settings)
-{
-    SHELL("cd /; runuser -u postgres -- %s --wal-segsize=1 %s >/dev/null",
-          hf_postgresql_program(&members[A].engine, members[A].engine.version, "pg_resetwal").path,
-          data(A));
-    server_write(&members[A], "postgresql.conf",
-                 hf_ship_path(SETTINGS SMALL_WAL "%s", settings).text);
-}
-
-static void write_segments(unsigned m, unsigned count)
-{
-    while (count--)
-        sql(m, LOCAL "INSERT INTO t VALUES (1); SELECT pg_switch_wal()");
-}
 
 /* Writes twice the limit. The replica's slot has to keep up. */
 static void outrun_limit(unsigned primary, unsigned replica)
@@ -216,14 +199,6 @@ static void fetching_replica_stays_silent(void **unused)
     }
 }
 
-static void remove_wal(unsigned m)
-{
-    sql(m, "SELECT pg_drop_replication_slot(slot_name) FROM pg_replication_slots WHERE NOT active");
-    sql(m, "CHECKPOINT");
-    assert_true(sql(m, "SELECT count(*) FROM pg_ls_waldir() WHERE length(name) = 24 AND "
-                       "substr(name, 9) < substr(pg_walfile_name(pg_current_wal_lsn()), 9)") < 4);
-}
-
 static void missing_wal_comes_from_another_member(void **unused)
 {
     (void)unused;
@@ -236,81 +211,6 @@ static void missing_wal_comes_from_another_member(void **unused)
     remove_wal(A);
     start(C, HF_DATA_SPARE);
     expect_sum(C, 10);
-}
-
-/* A checkpoint can leave a segment for the archiver and remove a later one. The primary then
- * refuses to send the file that it still has. */
-static void refuse_wal_to(unsigned m)
-{
-    crash(m);
-    unwatch(A);
-    write_segments(A, 8);
-    sql(A, LOCAL "INSERT INTO t VALUES (1)");
-    SHELL("cd %s; cp -a pg_wal kept", data(A));
-    remove_wal(A);
-    SHELL("cd %s; cp -an kept/0* pg_wal", data(A));
-}
-
-static void forbid_reading_files(void)
-{
-    sql(A, LOCAL "REVOKE ALL ON FUNCTION " READ_FILE " FROM holdfast_replication");
-}
-
-static bool catches_up_or_gives_up(unsigned m)
-{
-    last = server_probe_next(&streams[m]);
-    return last.copies.said & HF_SAID_LOG_GONE || sql(m, "SELECT sum(n) FROM t") == 10;
-}
-
-static void refused_wal_is_read_as_a_file(void **unused)
-{
-    (void)unused;
-    configure("bytea_output = escape\n");
-    start_members(2);
-    refuse_wal_to(B);
-    start(B, HF_DATA_SPARE);
-    UNTIL(catches_up_or_gives_up(B));
-    assert_false(last.copies.said & HF_SAID_LOG_GONE);
-}
-
-static void refused_wal_outlasts_a_temporary_error(void **unused)
-{
-    (void)unused;
-    configure("");
-    start_members(2);
-    refuse_wal_to(B);
-    sql(A, LOCAL "ALTER FUNCTION " READ_FILE " RENAME TO kept; CREATE FUNCTION " READ_FILE
-                 " RETURNS bytea LANGUAGE plpgsql AS 'BEGIN RAISE out_of_memory; END'");
-    start(B, HF_DATA_SPARE);
-    UNTIL(catches_up_or_gives_up(B) || strstr(last.text, "cannot read the WAL segment"));
-    assert_non_null(strstr(last.text, "out_of_memory"));
-    sql(A, LOCAL "CREATE OR REPLACE FUNCTION " READ_FILE
-                 " RETURNS bytea LANGUAGE sql AS 'SELECT kept($1, $2, $3, $4)'");
-    UNTIL(catches_up_or_gives_up(B));
-    assert_false(last.copies.said & HF_SAID_LOG_GONE);
-}
-
-static void unreadable_refused_wal_comes_from_another_member(void **unused)
-{
-    (void)unused;
-    configure("");
-    start_members(3);
-    refuse_wal_to(C);
-    forbid_reading_files();
-    start(C, HF_DATA_SPARE);
-    expect_sum(C, 10);
-}
-
-static void unreadable_refused_wal_needs_a_rebuild(void **unused)
-{
-    (void)unused;
-    configure("");
-    start_members(2);
-    refuse_wal_to(B);
-    forbid_reading_files();
-    start(B, HF_DATA_SPARE);
-    UNTIL(catches_up_or_gives_up(B));
-    assert_true(last.copies.said & HF_SAID_LOG_GONE);
 }
 
 /* B takes over from A, and archives its timeline. C knows nothing of that. */
@@ -607,10 +507,6 @@ static int tests(void)
         TEST(wal_arrives_during_replay),
         TEST(fetched_wal_counts_in_an_election),
         TEST(missing_wal_comes_from_another_member),
-        TEST(refused_wal_is_read_as_a_file),
-        TEST(refused_wal_outlasts_a_temporary_error),
-        TEST(unreadable_refused_wal_comes_from_another_member),
-        TEST(unreadable_refused_wal_needs_a_rebuild),
         TEST(slow_replay_returns_to_streaming),
         TEST(fetching_replica_stays_silent),
         TEST(missing_wal_comes_from_the_archive),
