@@ -182,9 +182,7 @@ static bool has_free_paths(struct hf_mariadb_start *start, MYSQL *source)
 /* A donor serves one clone at a time, so replicas take turns with the lock. */
 static bool wait_for_turn(struct hf_mariadb_start *start, MYSQL *source)
 {
-    static const char lock[] =
-        HF_MYSQL_AWAITS_TURN " IF(GET_LOCK(" HF_MARIADB_BACKUP_LOCK ", 1), '', 'busy')";
-    while (!hf_mariadb_source_check(source, lock, &start->error)) {
+    while (!hf_mariadb_source_check(source, HF_MYSQL_AWAITS_TURN, &start->error)) {
         if (mysql_errno(source) ||
             hf_copy_tell(start->send, start->user, "waiting for the clone of another replica") < 0)
             return false;

@@ -142,8 +142,10 @@ bool hf_mysql_wake_writers(const struct hf_driver_request *request);
  * `clients` must match at least the sessions that are committing. */
 void hf_mysql_release_commits(struct hf_mariadb *own, const struct hf_driver_request *request,
                               const char *clients, struct hf_mariadb *sessions, unsigned needed);
-/* Begins the statement with which a replica waits for the clone of another. */
-#define HF_MYSQL_AWAITS_TURN "SELECT /* Holdfast waits for a clone */"
+/* The statement with which a replica waits for the clone of another, and its text in SQL. */
+#define HF_MYSQL_AWAITS_TURN "SELECT IF(GET_LOCK(" HF_MARIADB_BACKUP_LOCK ", 1), '', 'busy')"
+#define HF_MYSQL_AWAITS_TURN_QUOTED                                                                \
+    "'SELECT IF(GET_LOCK('" HF_MARIADB_BACKUP_LOCK "', 1), '''', ''busy'')'"
 bool hf_mysql_donate(struct hf_mariadb *session, const struct hf_driver_request *request,
                      bool wanted, bool blocked);
 bool hf_mysql_block_commits(struct hf_mariadb *own, const struct hf_driver_request *request,

@@ -23,8 +23,8 @@ static const char busy_clients[] =
     "COMMAND NOT LIKE 'Binlog Dump%' AND USER <> 'system user' AND "
     "NOT (COMMAND = 'Connect' AND INFO IS NULL AND "
     "(HOST LIKE '%:%' OR USER = 'unauthenticated user')) AND IFNULL(INFO, '') NOT IN "
-    "('FLUSH TABLES WITH READ LOCK', 'SET GLOBAL super_read_only = 1') AND "
-    "IFNULL(INFO, '') NOT LIKE '" HF_MYSQL_AWAITS_TURN "%' AND "
+    "('FLUSH TABLES WITH READ LOCK', 'SET GLOBAL super_read_only = 1', " HF_MYSQL_AWAITS_TURN_QUOTED
+    ") AND "
     "ID NOT IN (SELECT IFNULL(IS_USED_LOCK(" HF_MARIADB_BACKUP_LOCK "), 0))";
 
 /* super_read_only allows the commit of a prepared XA transaction. */

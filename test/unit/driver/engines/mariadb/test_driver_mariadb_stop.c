@@ -129,7 +129,7 @@ static void the_read_lock_spares_clones(void **state)
 {
     struct sockaddr_in server = {.sin_family = AF_INET, .sin_port = htons(3306)};
     struct hf_mariadb lock = {0};
-    struct hf_mariadb next_replica;
+    struct hf_mariadb first_replica, next_replica, client;
     int login = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
     (void)state;
     sql(&primary, "SET GLOBAL event_scheduler = ON, GLOBAL connect_timeout = 3600");
@@ -138,15 +138,22 @@ static void the_read_lock_spares_clones(void **state)
     assert_int_equal(inet_pton(AF_INET, primary.address, &server.sin_addr), 1);
     assert_int_equal(connect(login, (const struct sockaddr *)&server, sizeof(server)), 0);
     wait_for(&primary, SESSIONS LOGS_IN, "1");
-    mariadb_query(&primary, "SELECT 1", NULL, 0, &next_replica);
-    (void)hf_mariadb_ask(&next_replica, HF_MYSQL_AWAITS_TURN " SLEEP(3600)", 0);
+    mariadb_query(&primary, HF_MYSQL_AWAITS_TURN, NULL, 0, &first_replica);
+    mariadb_query(&primary, "SELECT 1", NULL, 0, &client);
+    (void)hf_mariadb_ask(&client, HF_MYSQL_AWAITS_TURN ", SLEEP(3600)", 0);
     wait_for(&primary, SESSIONS "STATE = 'User sleep'", "2");
+    mariadb_query(&primary, "SELECT 1", NULL, 0, &next_replica);
+    (void)hf_mariadb_ask(&next_replica, HF_MYSQL_AWAITS_TURN, 0);
     assert_true(hf_dialect(&primary)->donate(&lock, &primary, true, true));
-    wait_for(&primary, SESSIONS "LEFT(INFO, 6) = 'UPDATE'", "0");
-    assert_string_equal(sql(&primary, SESSIONS "STATE = 'User sleep' AND COMMAND = 'Query'"), "1");
+    wait_for(&primary, SESSIONS "STATE = 'User sleep'", "0");
+    assert_int_equal(hf_mariadb_ask(&next_replica, "", hf_monotonic_ms() + DEADLINE_MS),
+                     HF_ANSWER_YES);
+    assert_string_equal(next_replica.value, "busy");
     assert_string_equal(sql(&primary, SESSIONS LOGS_IN), "1");
     hf_mariadb_close(&lock);
+    hf_mariadb_close(&first_replica);
     hf_mariadb_close(&next_replica);
+    hf_mariadb_close(&client);
     (void)close(login);
 }
 
