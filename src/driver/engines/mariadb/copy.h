@@ -393,7 +393,7 @@ struct hf_mariadb_backup {
     int input;
     bool held; /* commits wait for the replica, so the backup needs hf_mariadb_rewind_backup */
     struct hf_strbuf state;      /* the GTID state before a held backup; the caller frees it */
-    char position[HF_GTID_TEXT]; /* of the unpacked backup */
+    char position[HF_GTID_TEXT]; /* of the unpacked backup or the loaded dump */
 };
 
 /* Requests a backup. */

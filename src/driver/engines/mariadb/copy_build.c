@@ -10,7 +10,6 @@
 
 #include "base/child.h"
 #include "base/clock.h"
-#include "base/cut.h"
 #include "driver/engines/mariadb/copy_lineage.h"
 #include "driver/engines/mariadb/copy_rebuild.h"
 #include "driver/engines/mariadb/copy_rewind.h"
@@ -22,6 +21,7 @@
 #define ASK_MS 30000u
 #define CONNECT_S 3u
 #define ANSWER_S 20u
+#define SCAN_S 300U /* for a query that reads a whole binary log */
 
 /* clang-format off */
 /* Obstacles to any replica. A dump silently omits what its login cannot see. */
@@ -63,7 +63,8 @@ static bool choose_method(struct hf_mariadb_start *start, MYSQL *source)
         !start->backup_failed &&
         hf_mariadb_backup_open(start->request, source, &start->backup, &start->backup_error);
     start->backup_failed = false;
-    if (start->physical || hf_mariadb_can_dump(&start->request->engine, source, &dump))
+    if (start->physical ||
+        hf_mariadb_can_dump(&start->request->engine, source, start->backup.position, &dump))
         return true;
     hf_error_set(&start->error, "cannot use mariadb-backup: %s. Cannot use a dump: %s",
                  start->backup_error.text, dump.text);
@@ -197,7 +198,7 @@ bool hf_mariadb_rewind_data(struct hf_mariadb_start *start)
 static const char *const everything[] = {"--all-databases",
                                          "--single-transaction",
                                          "--master-data=1",
-                                         "--gtid",
+                                         "--skip-gtid",
                                          "--routines",
                                          "--events",
                                          "--hex-blob",
@@ -239,28 +240,42 @@ static bool play_dump(struct hf_mariadb_start *start, const char *const *argumen
     return hf_mariadb_transfer(request, &dump, 0, &play, &start->backup, &start->error);
 }
 
+/* The dump fills mysql.plugin, but the server reads that table only when it starts. The dump also
+ * sets the file and offset of replication, which the server shows only if it has a host. */
+static bool begin_dump(struct hf_mariadb_start *start, struct hf_mariadb *own)
+{
+    static const char name_host[] =
+        "CHANGE MASTER TO MASTER_HOST = 'localhost', MASTER_USE_GTID = no";
+    const struct hf_driver_request *request = start->request;
+    MYSQL *source = NULL;
+    bool admits = hf_mariadb_source_open(request, CONNECT_S, ANSWER_S, &source, &start->error) ==
+                  HF_SOURCE_ADMITS;
+    if (admits)
+        hf_mysqld_install_plugins(own, request, source);
+    bool ready = admits && hf_mariadb_check_snapshot(source, start->backup.position, &start->error);
+    mysql_close(source);
+    return ready && (hf_mariadb_do(own, request, name_host, hf_monotonic_ms() + ASK_MS) ||
+                     hf_start_fail(start, 0, own->text));
+}
+
 /* A transaction can be prepared between the first check and the dump's snapshot. If it has ended by
  * now, replication reports an error. */
-static bool dump_is_complete(struct hf_mariadb_start *start)
+static bool end_dump(struct hf_mariadb_start *start, struct hf_mariadb *own)
 {
+    const struct hf_driver_request *request = start->request;
+    struct hf_replica loaded;
     MYSQL *source = NULL;
-    bool complete = hf_mariadb_source_open(start->request, CONNECT_S, ANSWER_S, &source,
-                                           &start->error) == HF_SOURCE_ADMITS &&
+    hf_mariadb_close(own); /* it may have been idle for too long */
+    if (!hf_mariadb_replica_status(own, request, &loaded) ||
+        !hf_mariadb_do(own, request, "RESET SLAVE ALL", hf_monotonic_ms() + ASK_MS))
+        return hf_start_fail(start, 0, own->text);
+    hf_mariadb_close(own);
+    bool complete = hf_mariadb_source_open(request, CONNECT_S, SCAN_S, &source, &start->error) ==
+                        HF_SOURCE_ADMITS &&
+                    hf_mariadb_check_dump(source, &loaded, start->backup.position, &start->error) &&
                     hf_mariadb_has_no_prepared(source, &start->error);
     mysql_close(source);
     return complete;
-}
-
-/* The dump fills mysql.plugin, but the server reads that table only when it starts. */
-static bool install_plugins(struct hf_mariadb_start *start, struct hf_mariadb *own)
-{
-    MYSQL *source = NULL;
-    bool admits = hf_mariadb_source_open(start->request, CONNECT_S, ANSWER_S, &source,
-                                         &start->error) == HF_SOURCE_ADMITS;
-    if (admits)
-        hf_mysqld_install_plugins(own, start->request, source);
-    mysql_close(source);
-    return admits;
 }
 
 /* Restores the two settings that were overridden while the dump was loaded. */
@@ -290,25 +305,20 @@ bool hf_mariadb_load(struct hf_mariadb_start *start)
     done = done && hf_mariadb_do(&own, request, "SET GLOBAL max_allowed_packet = 1073741824",
                                  hf_monotonic_ms() + ASK_MS);
     if (done && !start->physical &&
-        !(install_plugins(start, &own) && play_dump(start, time_zones) &&
-          play_dump(start, everything) && dump_is_complete(start))) {
+        !(begin_dump(start, &own) && play_dump(start, time_zones) && play_dump(start, everything) &&
+          end_dump(start, &own))) {
         hf_mariadb_close(&own);
         return false;
     }
-    hf_mariadb_close(&own); /* it may have been idle for too long */
-    /* The account tables are not InnoDB tables, so they must be flushed. */
-    static const char *const after_dump[] = {"FLUSH LOCAL TABLES", "SELECT @@gtid_slave_pos"};
     char directory[HF_DRIVER_PATH_MAX];
     (void)hf_server_directory(request->instance, directory, sizeof(directory));
     done =
         done && hf_mariadb_do(&own, request, "FLUSH LOCAL PRIVILEGES", hf_monotonic_ms() + ASK_MS);
     if (done)
         (void)hf_mariadb_restore_login(own.client, directory);
-    for (size_t t = 0; done && t < sizeof(after_dump) / sizeof(after_dump[0]); t++)
-        done = hf_mariadb_do(&own, request, after_dump[t], hf_monotonic_ms() + ASK_MS);
-    char position[HF_GTID_TEXT];
-    hf_cut(position, sizeof(position), "%s", start->physical ? start->backup.position : own.value);
-    done = done && hf_mariadb_reset_log(&own, request, start->verdict, position);
+    /* The account tables are not InnoDB tables, so they must be flushed. */
+    done = done && hf_mariadb_do(&own, request, "FLUSH LOCAL TABLES", hf_monotonic_ms() + ASK_MS);
+    done = done && hf_mariadb_reset_log(&own, request, start->verdict, start->backup.position);
     done = done && end_load(start, &own, packet_bytes);
     hf_mariadb_close(&own);
     return done ? hf_copy_data_sync(request, &start->error) == 0 &&

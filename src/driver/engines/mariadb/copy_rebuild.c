@@ -2,6 +2,7 @@
 #include "driver/engines/mariadb/copy_rebuild.h"
 
 #include <errno.h>
+#include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -12,6 +13,7 @@
 #define QUIET_MS 3000U
 #define REST_FACTOR 20U /* limits the time for measuring a directory with many files */
 #define ANSWER_S 3U
+#define ROTATION_MS 500U
 
 bool hf_mariadb_has_tools(const struct hf_driver_engine *engine, const char *const *names,
                           struct hf_error *error)
@@ -25,16 +27,78 @@ bool hf_mariadb_has_tools(const struct hf_driver_engine *engine, const char *con
     return true;
 }
 
-/* A log rotation moves the position of a snapshot past the commits that wait for the replica, so
- * the replica would get them neither from the dump nor by replication. */
 /* clang-format off */
 #define STATUS(name) "MAX(IF(variable_name = '" name "', variable_value, NULL))"
-static const char doubtful_snapshot[] =
-    "SELECT IF(waiting > 0 AND BINLOG_GTID_POS(name, at) IN (BINLOG_GTID_POS(name, 4), @@gtid_binlog_pos), "
-    "'" HF_MARIADB_RELEASE "', '') FROM (SELECT " STATUS("BINLOG_SNAPSHOT_FILE") " AS name, "
-    STATUS("BINLOG_SNAPSHOT_POSITION") " AS at, " STATUS("RPL_SEMI_SYNC_MASTER_WAIT_SESSIONS")
-    " AS waiting FROM information_schema.global_status) AS s";
+#define SNAPSHOT_NOW \
+    STATUS("BINLOG_SNAPSHOT_FILE") " AS name, " STATUS("BINLOG_SNAPSHOT_POSITION") " AS at, " \
+    STATUS("RPL_SEMI_SYNC_MASTER_WAIT_SESSIONS") " AS waiting FROM information_schema.global_status"
+
+/* SHOW BINLOG EVENTS blocks behind waiting commits, so the event's length identifies it. */
+#define FOLLOWS_CHECKPOINT \
+    "BINLOG_GTID_POS(name, at - LENGTH(name) - IF(@@binlog_checksum = 'NONE', 23, 27)) IS NOT NULL"
 /* clang-format on */
+
+/* A snapshot's position normally follows the latest visible commit. But a binary log checkpoint,
+ * which also begins each log, moves it past the commits that wait for a replica. A new replica
+ * would get those neither from the dump nor by replication.
+ *
+ * `snapshot` selects the columns name and at, and `doubtful` is a condition on them. A doubtful
+ * position is accepted only if `committed` covers it. An accepted one replaces `committed`. */
+static bool accept_snapshot(MYSQL *source, const char *snapshot, const char *doubtful,
+                            char committed[HF_GTID_TEXT], const char *refusal,
+                            struct hf_error *error)
+{
+    struct hf_gtids gtids = {0};
+    struct hf_gtids known = {0};
+    json_auto_t *answer = hf_mariadb_source_pairs(
+        source, hf_ship_path("SELECT IF(%s, 'doubtful', 'exact'), BINLOG_GTID_POS(name, at) "
+                             "FROM (SELECT %s) AS s",
+                             doubtful, snapshot)
+                    .text);
+    const char *exact = json_string_value(json_object_get(answer, "exact"));
+    const char *text = exact ? exact : json_string_value(json_object_get(answer, "doubtful"));
+    if (!text || !hf_gtids_add(&gtids, text)) {
+        hf_error_set(error, "cannot find the dump's position in the primary's binary log");
+        return false;
+    }
+    if (!exact && !(hf_gtids_add(&known, committed) && hf_gtids_cover(&known, &gtids))) {
+        hf_error_set(error, "%s", refusal);
+        return false;
+    }
+    hf_gtids_text(&gtids, committed);
+    return true;
+}
+
+/* A commit that rotates the log counts as waiting only when the rotation has ended. A doubtful
+ * position therefore needs two readings without a waiting commit. */
+bool hf_mariadb_check_snapshot(MYSQL *source, char committed[HF_GTID_TEXT], struct hf_error *error)
+{
+    static const char doubtful[] =
+        FOLLOWS_CHECKPOINT " OR (waiting > 0 AND BINLOG_GTID_POS(name, at) = @@gtid_binlog_pos)";
+    char first[HF_GTID_TEXT] = "", second[HF_GTID_TEXT] = "";
+    if (accept_snapshot(source, SNAPSHOT_NOW, doubtful, committed, HF_MARIADB_RELEASE, error))
+        return true;
+    if (!accept_snapshot(source, SNAPSHOT_NOW, "waiting > 0", first, HF_MARIADB_RELEASE, error))
+        return false;
+    hf_process_sleep(hf_monotonic_ms() + ROTATION_MS);
+    if (!accept_snapshot(source, SNAPSHOT_NOW, "waiting > 0", second, HF_MARIADB_RELEASE, error))
+        return false;
+    memcpy(committed, first, sizeof(first));
+    return true;
+}
+
+bool hf_mariadb_check_dump(MYSQL *source, const struct hf_replica *loaded,
+                           char committed[HF_GTID_TEXT], struct hf_error *error)
+{
+    struct hf_strbuf HF_STRBUF_CLEANUP snapshot;
+    hf_strbuf_init(&snapshot);
+    hf_mariadb_quote(loaded->file, &snapshot);
+    hf_strbuf_addf(&snapshot, " AS name, %" PRIu64 " AS at", loaded->offset);
+    hf_error_set(error, "cannot read the dump's position");
+    return loaded->file[0] && hf_strbuf_ok(&snapshot) &&
+           accept_snapshot(source, snapshot.data, FOLLOWS_CHECKPOINT, committed,
+                           "the dump may lack a commit that was waiting for a replica", error);
+}
 
 /* A waiting account change keeps these tables locked. */
 static const char read_accounts[] =
@@ -53,10 +117,11 @@ bool hf_mariadb_has_no_prepared(MYSQL *source, struct hf_error *error)
 }
 
 bool hf_mariadb_can_dump(const struct hf_driver_engine *engine, MYSQL *source,
-                         struct hf_error *error)
+                         char ret_committed[HF_GTID_TEXT], struct hf_error *error)
 {
+    ret_committed[0] = '\0';
     return hf_mariadb_source_check(source, HF_MARIADB_DUMP_OBSTACLES, error) &&
-           hf_mariadb_source_check(source, doubtful_snapshot, error) &&
+           hf_mariadb_check_snapshot(source, ret_committed, error) &&
            hf_mariadb_source_check(source, read_accounts, error) &&
            hf_mariadb_has_no_prepared(source, error) &&
            hf_mariadb_has_tools(engine, HF_ARGV("mariadb-install-db", "mariadb-dump", "mariadb"),

@@ -14,9 +14,18 @@
 bool hf_mariadb_has_tools(const struct hf_driver_engine *engine, const char *const *names,
                           struct hf_error *error);
 
-/* Whether a dump of the primary would be complete and exact now. */
+/* Whether a dump of the primary would be complete and exact now. Also returns a GTID position up to
+ * which every transaction is visible on the primary. */
 bool hf_mariadb_can_dump(const struct hf_driver_engine *engine, MYSQL *source,
-                         struct hf_error *error);
+                         char ret_committed[HF_GTID_TEXT], struct hf_error *error);
+
+/* Whether a snapshot would now have every transaction up to its position. `committed` is the
+ * position from an earlier check, and receives the snapshot's. */
+bool hf_mariadb_check_snapshot(MYSQL *source, char committed[HF_GTID_TEXT], struct hf_error *error);
+
+/* The same for a dump, which has set the file and offset of `loaded`. */
+bool hf_mariadb_check_dump(MYSQL *source, const struct hf_replica *loaded,
+                           char committed[HF_GTID_TEXT], struct hf_error *error);
 
 /* A lower bound for the bytes of the primary's tables, or 0. */
 uint64_t hf_mariadb_estimate_size(MYSQL *source);

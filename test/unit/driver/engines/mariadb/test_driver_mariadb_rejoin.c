@@ -468,6 +468,7 @@ static void a_copy_that_cannot_fit_erases_nothing(void **state)
 static void a_dump_is_refused_if_it_would_skip_a_commit(void **state)
 {
     struct hf_error error;
+    char committed[HF_GTID_TEXT];
     MYSQL *source;
     (void)state;
     sql(&primary, "ALTER TABLE d.t MODIFY f DOUBLE");
@@ -477,11 +478,54 @@ static void a_dump_is_refused_if_it_would_skip_a_commit(void **state)
         if (rotates)
             sql(&primary, "SET GLOBAL max_binlog_size = 4096");
         begin_commits(1000);
-        assert_int_equal(hf_mariadb_can_dump(&replica.engine, source, &error), !rotates);
+        assert_int_equal(hf_mariadb_can_dump(&replica.engine, source, committed, &error), !rotates);
         synchronize();
     }
     expect_part(error.text, "take it offline");
     mysql_close(source);
+}
+
+static struct hf_mariadb time_zones;
+static bool rotates_during_dump;
+
+/* The time zones are dumped after the checks of the primary, and before the tables. */
+static bool commit_during_dump(const struct hf_driver_reply *reply)
+{
+    (void)reply;
+    if (time_zones.state == HF_MARIADB_CLOSED ||
+        sql(&primary, "SELECT COUNT(*) FROM information_schema.processlist WHERE state LIKE "
+                      "'%metadata lock%'")[0] == '0')
+        return false;
+    if (rotates_during_dump)
+        sql(&primary, "SET GLOBAL max_binlog_size = 4096");
+    begin_commits(1000);
+    hf_mariadb_close(&time_zones);
+    return false;
+}
+
+static void a_dump_skips_no_commit_that_begins_to_wait_after_the_checks(void **state)
+{
+    (void)state;
+    for (unsigned rotates = 0; rotates < 2; rotates++) {
+        struct watch watch = {commit_during_dump, hf_monotonic_ms() + 2 * DEADLINE_MS, {0}};
+        rotates_during_dump = rotates;
+        expect_ok(mariadb_stop(&replica, HF_STOP_KILL));
+        sql(&primary, "SET GLOBAL max_binlog_size = DEFAULT");
+        mariadb_query(&primary, "LOCK TABLES mysql.time_zone WRITE", NULL, 0, &time_zones);
+        replica.copy.data = HF_DATA_DISCARD;
+        replica.copy.edition++;
+        hf_mariadb_start_member(&replica, take_reply, &watch);
+        expect_commits(HF_ANSWER_NOT_YET);
+        if (rotates && watch.last.status != HF_DRV_OK) {
+            expect_part(watch.last.text, "may lack a commit");
+            (void)mariadb_stop(&replica, HF_STOP_KILL);
+            start_replica(HF_DATA_SPARE);
+        } else {
+            expect_ok(watch.last);
+        }
+        synchronize();
+        expect_commits(HF_ANSWER_YES);
+    }
 }
 
 /* Without the primary's stream, no physical backup is offered. */
@@ -526,6 +570,7 @@ static int all(void)
         cmocka_unit_test(a_slow_replica_is_silent_only_when_it_stops),
         cmocka_unit_test(a_copy_that_cannot_fit_erases_nothing),
         cmocka_unit_test(a_dump_is_refused_if_it_would_skip_a_commit),
+        cmocka_unit_test(a_dump_skips_no_commit_that_begins_to_wait_after_the_checks),
         cmocka_unit_test(a_dump_carries_the_record_of_a_reset),
     };
     return cmocka_run_group_tests(tests, set_up, tear_down);
