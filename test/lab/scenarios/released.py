@@ -10,6 +10,8 @@ from support import rolling
 from support.world import INSTANCES, expect, wait_until
 
 CLUSTER = "released"
+# A restarted daemon stops its instances unless it learns of its quorum within half of quorum_loss_stop.
+ALONE = ("released_version_is_upgraded",)
 RELEASE = "05d1683"
 BAD_FILE = 7
 SOON_S = 60

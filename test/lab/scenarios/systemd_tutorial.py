@@ -7,6 +7,8 @@ from support.systemd_world import package
 from support.world import expect
 
 CLUSTER = "released-systemd"
+# All nodes check the bucket at once, and must start rclone several times within the 15 s of a validation.
+ALONE = ("systemd_tutorial",)
 
 
 def _follow(reader, steps):
