@@ -74,7 +74,9 @@ def _begin(world):
     _state(world, HERE, THERE, 1)
     wait_until(lambda: world.cluster.instance("orders", HERE)["phase"] == "online", SOON_S, "the first site serves")
     world.in_node(HERE, f"echo '{RULES}' >> /srv/orders/data/pg_hba.conf")
-    _sql(world, HERE, f"CREATE ROLE copier REPLICATION LOGIN PASSWORD $${PASSWORD}$$; SELECT pg_reload_conf()")
+    _sql(world, HERE, "SELECT pg_reload_conf()")
+    wait_until(lambda: _sql(world, HERE, "SELECT rolcanlogin AND rolreplication FROM pg_roles "
+                            "WHERE rolname = 'copier'") == "t", SOON_S, "Holdfast creates the missing role")
     _state(world, THERE, HERE, 2, ", follows_site: true")
     _wait(world, THERE, "copy")
 
