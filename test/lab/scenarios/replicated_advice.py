@@ -124,10 +124,10 @@ def test_hint_states_a_refusal(world):
     for node in (stopped, lost):
         world.in_node(node, "systemctl stop holdfastd")
     wait_until(lambda: "would refuse" in hint(), DEADLINE_S, "the hint says that a majority is missing")
-    for node in (stopped, lost):
-        world.in_node(node, "systemctl start holdfastd")
+    world.in_node(stopped, "systemctl start holdfastd")
     wait_until(lambda: "would refuse" not in hint(), DEADLINE_S, "the command is accepted again")
     orders.run("online", f"orders@{stopped}")
+    world.in_node(lost, "systemctl start holdfastd")
     orders.wait_healthy()
 
 
