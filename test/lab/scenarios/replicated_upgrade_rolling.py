@@ -63,6 +63,8 @@ def _settle(orders):
 
 
 def _upgrade_without_terminal(orders, series, server):
+    """Begins with a restore point, as docs/how-to/upgrade-database.md does."""
+    orders.run("restore-point", "before-upgrade")
     command = ("upgrade", "orders", "--to", series, "--bindir", bindir(server))
     plan = json.loads(orders.cluster.run("db3", *command, "--dry-run", "--json"))
     expect(plan["would_change"] and len(plan["instances"][0]["outdated"]) == 3, f"the plan has all members: {plan}")
@@ -130,7 +132,6 @@ def test_upgrade_mariadb_11_8_rolling(world):
     refused(world, "character_set_server", "upgrade", "orders", "--to", "11.8", "--bindir", bindir("mariadb-11.8"))
     _set(orders, "character_set_server: latin1")
     expect(orders.insert(orders.primary(), "before"), "a commit succeeds")
-    orders.run("restore-point", "before-upgrade")
     _upgrade_without_terminal(orders, "11.8", "mariadb-11.8")
     expect("version: 11" in orders.run("export"), "engine.version follows")
 
