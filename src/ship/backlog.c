@@ -62,10 +62,9 @@ static void write_note(struct hf_ship *ship, const json_t *names)
 static int archive_backlog(struct hf_ship *ship, const struct hf_shipper *shipper, json_t *ret)
 {
     struct hf_ship_path spool = hf_ship_path("%s/%s", ship->data, shipper->spool);
-    int r = hf_ship_become(ship);
-    if (r == 0)
-        hf_archiver_publish(ship);
-    if (r < 0 || (r = shipper->fill_spool(ship)) < 0)
+    hf_archiver_publish(ship);
+    int r = shipper->fill_spool(ship);
+    if (r < 0)
         return r;
     json_auto_t *names = hf_ship_names(NULL, spool.text);
     if (!names)
@@ -99,7 +98,9 @@ static int archive_backlog(struct hf_ship *ship, const struct hf_shipper *shippe
 int hf_job_backlog(struct hf_ship *ship, json_t *ret)
 {
     const struct hf_shipper *shipper = hf_store_shipper(ship);
-    int r = shipper && shipper->fill_spool ? archive_backlog(ship, shipper, ret) : 0;
+    int r = shipper && shipper->archive_received ? hf_ship_become(ship) : 0;
+    if (r == 0 && shipper && shipper->fill_spool)
+        r = archive_backlog(ship, shipper, ret);
     uint64_t next_ms = r < 0 ? RETRY_MS : CHECK_MS;
     /* The primary reports an unavailable repository, and a gap that remains. */
     if (geteuid() != 0 && shipper && shipper->archive_received) {

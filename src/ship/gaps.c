@@ -4,7 +4,7 @@
  * INSTANCE/joined.json has a record for the last base backup of each former line that was examined:
  *   file      the line's new last file, or the first missing one; absent if there is nothing to add
  *   until_ms  the time of the base backup that this file leads to
- *   tried     the line of the primary that could not continue it
+ *   tried     the line of the primary that could not continue it; `file` is then the missing one
  *
  * A restore or an upgrade begins another history, which is no gap in this sense.
  */
@@ -56,11 +56,15 @@ static const char *later_cut(const struct hf_shipper *shipper, const json_t *cut
     return "";
 }
 
+/* The former primary can still archive a missing file. The line is then continued after it. */
 static bool is_settled(const struct hf_ship *ship, const json_t *record, const json_t *base)
 {
     const char *file = hf_json_text(record, "file");
-    return record && (!file[0] || hf_archive_has(ship, file) ||
-                      hf_json_int(record, "tried") == hf_json_int(base, "line"));
+    if (!file[0])
+        return record != NULL;
+    if (!json_object_get(record, "tried"))
+        return hf_archive_has(ship, file);
+    return !hf_archive_has(ship, file) && hf_json_int(record, "tried") == hf_json_int(base, "line");
 }
 
 /* Continues the line of the backup `former` up to `base`. */

@@ -1,27 +1,78 @@
-"""The archived binary log across a planned switchover."""
+"""A switchover to a replica that cannot continue the archived binary log.
 
+The archiver rotates the log once a minute, so the former primary has archived nothing since each scenario began.
+"""
+
+import json
+import shutil
+
+from support.life_cycle import next_second
 from support.marks import FOLDER, Shipped
 from support.mysqld import Mysqld
-from support.replicated import DEADLINE_S
+from support.replicated import DATA, DEADLINE_S
 from support.world import expect, wait_until
 
 CLUSTER = "replicated"
+BACKED_UP = f"    ship: folder\nshipping: {{folder: {FOLDER}}}\n"
 
 
-def test_switchover_to_a_new_mysql_replica_leaves_no_gap(world):
-    """The archiver rotates the log once a minute, so nothing has been archived since the replica was built."""
+def _begin(world, server):
     shipped = Shipped(world)
     shipped.mount()
-    orders = Mysqld(world, "mysql-8.4", f"    ship: folder\nshipping: {{folder: {FOLDER}}}\n").begin()
+    orders = Mysqld(world, server, BACKED_UP).begin()
     shipped.wait_based()
-    expect(orders.insert(orders.wait_healthy(), "before"), "the first primary commits")
-    orders.run("move", "orders", orders.replicas()[0])
-    expect(orders.insert(orders.wait_healthy(), "after"), "the second primary commits")
+    return orders, shipped
+
+
+def _insert(orders, value):
+    expect(orders.insert(orders.wait_healthy(), value), f"the primary commits the row {value}")
+
+
+def _switch_over_without_a_gap(orders, shipped, target, rows):
+    world = orders.world
+    _insert(orders, "before")
+    moment = next_second()
+    _insert(orders, "later")
+    orders.run("move", "orders", target)
+    _insert(orders, "after")
     moved_ms = world.cluster.status()["time_ms"]
     world.cluster.run("db3", "backup", timeout=DEADLINE_S)
 
     def is_spanned():
         ranges = shipped.shipping()["instances"][0]["ranges"]
         return len(ranges) == 1 and ranges[0]["from_ms"] < moved_ms <= ranges[0]["to_ms"]
-    wait_until(is_spanned, DEADLINE_S / 4, "one recoverable range spans the switchover")
+    wait_until(is_spanned, 2 * DEADLINE_S, "one recoverable range spans the switchover")
     expect(not shipped.warnings("backup-damaged"), "no gap is reported")
+    for node in world.lab.nodes:
+        node.run(f"chmod a+w {DATA}/..", check=True)        # It belongs to postgres.
+    world.cluster.run("db3", "restore", "orders", "--to", moment, "--in-place", "--yes", timeout=2 * DEADLINE_S)
+    found = orders.values(orders.wait_healthy())
+    expect(found == [*rows, "before"], f"a restore has the rows up to a time before the switchover: {found}")
+
+
+def test_switchover_to_a_new_mysql_replica_leaves_no_gap(world):
+    orders, shipped = _begin(world, "mysql-8.4")
+    _switch_over_without_a_gap(orders, shipped, orders.replicas()[0], [])
+
+
+def test_switchover_to_a_rebuilt_mariadb_replica_leaves_no_gap(world):
+    orders, shipped = _begin(world, "mariadb")
+    target = orders.replicas()[0]
+    _insert(orders, "early")
+    orders.run("rebuild", f"orders@{target}", "--yes")
+    _switch_over_without_a_gap(orders, shipped, target, ["early"])
+
+
+def test_switchover_of_an_idle_mysql_database_leaves_no_gap(world):
+    """The archive has no transaction, as when retention has removed the last one of an idle database."""
+    orders, shipped = _begin(world, "mysql-8.4")
+    orders.admin(orders.wait_healthy(), "FLUSH LOCAL BINARY LOGS")
+    world.cluster.run("db3", "backup", timeout=DEADLINE_S)
+    *expired, newest = sorted(shipped.home.glob("orders/base/2*"))
+    first = json.loads((newest / "holdfast.json").read_text())["first"]
+    for base in expired:
+        shutil.rmtree(base)
+    for log in shipped.home.glob("orders/log/[0-9]*"):
+        if log.name < first:
+            log.unlink()
+    _switch_over_without_a_gap(orders, shipped, orders.replicas()[0], [])

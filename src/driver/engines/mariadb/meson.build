@@ -66,6 +66,7 @@ driver_sources += files(
   'ship.c',
   'ship_base.c',
   'ship_join.c',
+  'ship_rest.c',
   'ship_session.c',
   'ship_unlogged.c',
   'slips.c',

@@ -503,6 +503,7 @@ const struct hf_shipper hf_mariadb_shipper = {
     .has_replayed = has_replayed,
     .adopt_base = adopt_base,
     .config_files = hf_mariadb_config_files,
+    .archive_received = hf_mariadb_archive_missing,
     .join = hf_mariadb_join,
     .identify = hf_mariadb_identify,
     .continues = continues,

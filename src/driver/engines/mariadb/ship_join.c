@@ -36,6 +36,7 @@ struct join {
     struct gtid last;         /* the last archived transaction, */
     uint32_t last_server;     /* and its origin */
     bool empty;               /* the database had no transaction yet */
+    bool known;               /* there is `last`, or `empty` was true at the start */
     bool domains;             /* MariaDB keeps no order between several domains */
     bool replicated;          /* the local log has transactions from `server` */
     unsigned file;            /* where the local log continues after `last`; 0 = not found */
@@ -156,7 +157,7 @@ static bool search_local(struct join *join, unsigned number, int fd)
         struct gtid gtid = gtid_at(fd, at, &event);
         bool replicated = event.server != join->self;
         bool former = replicated && event.server == join->server;
-        join->replicated |= former;
+        join->replicated |= former && (join->known || event.time_s >= join->until_s);
         if (join->empty)
             memcpy(join->last.source, gtid.source, UUID_BYTES);
         join->empty = false;
@@ -175,14 +176,18 @@ static bool search_local(struct join *join, unsigned number, int fd)
     return true;
 }
 
+/* Without a last transaction, the search only shows whether any is missing. */
 static void find_continuation(struct join *join, unsigned final)
 {
-    bool done = !join->last.sequence && !join->empty;
+    bool done = false;
+    join->known = join->last.sequence || join->empty;
     for (unsigned n = final; !done && n > 0; n--) {
         int fd = hf_theirs_open(join->ship->user, local_path(join, n).text, O_RDONLY, 0);
         done = fd < 0 || search_local(join, n, fd);
         hf_ship_close(&fd);
     }
+    if (!join->known)
+        join->file = 0;
 }
 
 static bool copy_range(int to, int from, off_t offset, off_t end)
@@ -247,9 +252,15 @@ int hf_mariadb_join(struct hf_ship *ship, const json_t *end, const json_t *base,
             *ret_missing = hf_ship_path(HF_MARIADB_SHIPPED, join.line, join.archived + 1);
         return 0;
     }
-    (void)json_object_set_new(joined, basename(hf_json_text(end, "path")),
+    const char *key = basename(hf_json_text(end, "path"));
+    (void)json_object_set_new(joined, key,
                               json_pack("{s:s, s:O}", "file", name_for(&join, final).text,
                                         "until_ms", json_object_get(base, "time_ms")));
     int r = hf_auth_write(joined, ship->home, HF_SHIP_JOINED, true, &ship->error);
-    return r < 0 ? r : archive(&join, final);
+    if (r == 0 && (r = archive(&join, final)) == -EEXIST) {
+        /* The former primary has used the name, so the record would promise too much. */
+        (void)json_object_del(joined, key);
+        (void)hf_auth_write(joined, ship->home, HF_SHIP_JOINED, true, &(struct hf_error){0});
+    }
+    return r;
 }

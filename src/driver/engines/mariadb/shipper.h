@@ -113,6 +113,10 @@ struct hf_ship_path hf_mariadb_identify(const json_t *manifest);
 int hf_mariadb_join(struct hf_ship *ship, const json_t *end, const json_t *base, json_t *joined,
                     struct hf_ship_path *ret_missing);
 
+/* ---- ship_rest.c ---- */
+
+int hf_mariadb_archive_missing(struct hf_ship *ship);
+
 /* ---- ship_unlogged.c ---- */
 
 /* On the primary, adds a summary of its tables to a request for a base backup. On a replica that
