@@ -28,6 +28,11 @@ def _insert(orders, value):
     expect(orders.insert(orders.wait_healthy(), value), f"the primary commits the row {value}")
 
 
+def _remount(world, mode):
+    for node in world.lab.nodes:
+        node.run(f"mount -o remount,bind,{mode} {FOLDER}", check=True)
+
+
 def _switch_over_without_a_gap(orders, shipped, target, rows):
     world = orders.world
     _insert(orders, "before")
@@ -35,6 +40,7 @@ def _switch_over_without_a_gap(orders, shipped, target, rows):
     _insert(orders, "later")
     orders.run("move", "orders", target)
     _insert(orders, "after")
+    _remount(world, "rw")
     moved_ms = world.cluster.status()["time_ms"]
     world.cluster.run("db3", "backup", timeout=DEADLINE_S)
 
@@ -56,11 +62,15 @@ def test_switchover_to_a_new_mysql_replica_leaves_no_gap(world):
 
 
 def test_switchover_to_a_rebuilt_mariadb_replica_leaves_no_gap(world):
+    """The repository is read-only, so many files wait at the switchover."""
     orders, shipped = _begin(world, "mariadb")
-    target = orders.replicas()[0]
-    _insert(orders, "early")
+    target, rows = orders.replicas()[0], [f"early{number}" for number in range(10)]
+    _remount(world, "ro")
+    for row in rows:
+        _insert(orders, row)
+        orders.admin(orders.primary(), "FLUSH LOCAL BINARY LOGS")
     orders.run("rebuild", f"orders@{target}", "--yes")
-    _switch_over_without_a_gap(orders, shipped, target, ["early"])
+    _switch_over_without_a_gap(orders, shipped, target, rows)
 
 
 def test_switchover_of_an_idle_mysql_database_leaves_no_gap(world):

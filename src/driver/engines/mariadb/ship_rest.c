@@ -3,7 +3,8 @@
  *
  * A replica's log begins at its build, so a new primary may be unable to continue the former line
  * (ship_join.c). It then names the missing file in HF_SHIP_JOINED. The former primary waits for
- * that name, because the two servers would store different contents under it.
+ * that name, because the two servers would store different contents under it. It archives the named
+ * file after all its others, because the new primary continues as soon as that file appears.
  *
  * Only an online member runs this job, so its log has nothing that the primary lacks.
  * Failure modes: the files were purged, reset, or cut off by a crash -> the gap stays reported.
@@ -24,6 +25,12 @@ static struct hf_ship_path local_path(const json_t *record, unsigned number)
 static struct hf_ship_path archived_name(const json_t *record, unsigned number)
 {
     return hf_ship_path(HF_MARIADB_SHIPPED, (unsigned)hf_json_int(record, "line"), number);
+}
+
+static int archive(struct hf_ship *ship, const json_t *record, unsigned number)
+{
+    return hf_mariadb_archive(ship, local_path(record, number).text,
+                              archived_name(record, number).text);
 }
 
 /* The number of the file that a new primary lacks in the record's line, or 0. */
@@ -63,9 +70,12 @@ int hf_mariadb_archive_missing(struct hf_ship *ship)
         hf_mariadb_log_was_replaced(ship, record, hf_json_text(record, "stem")))
         return 0;
     unsigned missing = find_missing(ship, record);
+    if (missing < next || !missing || !is_from_the_primary(ship, record, missing))
+        return 0;
     int r = 0;
-    for (; r == 0 && next <= missing && is_from_the_primary(ship, record, next); next++)
-        r = hf_mariadb_archive(ship, local_path(record, next).text,
-                               archived_name(record, next).text);
+    for (; r == 0 && is_from_the_primary(ship, record, next); next++)
+        r = next == missing ? 0 : archive(ship, record, next);
+    if (r == 0 && next > missing)
+        r = archive(ship, record, missing);
     return r == -EEXIST ? 0 : r; /* another primary has continued the line */
 }
