@@ -56,6 +56,18 @@ static const char *later_cut(const struct hf_shipper *shipper, const json_t *cut
     return "";
 }
 
+/* The first file that the archive lacks before that end, or "". A former primary leaves such a hole
+ * until it has archived all its other files. */
+static struct hf_ship_path first_hole(struct hf_ship *ship, const json_t *end)
+{
+    json_auto_t *names = json_array();
+    hf_store_shipper(ship)->needs(end, hf_json_text(end, "first"), names);
+    for (size_t n = 0; n < json_array_size(names); n++)
+        if (!hf_archive_has(ship, json_string_value(json_array_get(names, n))))
+            return hf_ship_path("%s", json_string_value(json_array_get(names, n)));
+    return (struct hf_ship_path){""};
+}
+
 /* The former primary can still archive a missing file. The line is then continued after it. */
 static bool is_settled(const struct hf_ship *ship, const json_t *record, const json_t *base)
 {
@@ -77,7 +89,9 @@ static int join(struct hf_ship *ship, const json_t *cuts, const json_t *former, 
     if (!names)
         return hf_store_fail(ship, ship->home);
     shipper->extend(ship, names, end);
-    struct hf_ship_path missing = hf_ship_path("%s", later_cut(shipper, cuts, end));
+    struct hf_ship_path missing = first_hole(ship, end);
+    if (!missing.text[0])
+        missing = hf_ship_path("%s", later_cut(shipper, cuts, end));
     (void)json_object_del(joined, name_of(former));
     int r = missing.text[0] ? 0 : shipper->join(ship, end, base, joined, &missing);
     if (r < 0 || json_object_get(joined, name_of(former)))

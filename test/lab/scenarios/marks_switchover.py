@@ -4,7 +4,9 @@ The archiver rotates the log once a minute, so the former primary has archived n
 """
 
 import json
+import re
 import shutil
+import subprocess
 
 from support.life_cycle import next_second
 from support.marks import FOLDER, Shipped
@@ -86,3 +88,19 @@ def test_switchover_of_an_idle_mysql_database_leaves_no_gap(world):
         if log.name < first:
             log.unlink()
     _switch_over_without_a_gap(orders, shipped, orders.replicas()[0], [])
+
+
+def test_switchover_reports_a_hole_in_the_archive(world):
+    """A later file is archived already, as after an interruption of the former primary's upload."""
+    orders, shipped = _begin(world, "mariadb")
+    _insert(orders, "archived")
+    orders.run("restore-point", "rotated")
+    _remount(world, "ro")
+    orders.run("move", "orders", orders.replicas()[0])
+    _insert(orders, "after")
+    last = max(shipped.home.glob("orders/log/[0-9]*-c.zst"))
+    subprocess.run(["cp", "-p", last, last.with_name(re.sub(r"\.\d{6}", ".000099", last.name, count=1))], check=True)
+    _remount(world, "rw")
+    world.cluster.run("db3", "backup", timeout=DEADLINE_S)
+    wait_until(lambda: any("is missing" in text for text in shipped.warnings("backup-damaged")), DEADLINE_S / 4,
+               "the hole is reported")
