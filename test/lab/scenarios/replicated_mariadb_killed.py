@@ -4,7 +4,7 @@ import itertools
 import os
 import threading
 from concurrent.futures import ThreadPoolExecutor
-from contextlib import contextmanager, suppress
+from contextlib import ExitStack, contextmanager, suppress
 
 import pymysql
 
@@ -12,7 +12,7 @@ from holdfast_lab import network
 from scenarios.remedy_steps import wait_warning
 from scenarios.replicated_mariadb import MEMBERS, _sql, begin
 from support import set_aside
-from support.faults import filtered, hung, kill, one_way, partitioned, port_blocked, powered_off, together
+from support.faults import filtered, hung, kill, one_way, partitioned, port_blocked, powered_off, together, udp_blocked
 from support.replicated import DATA, DEADLINE_S
 from support.world import expect, wait_until
 
@@ -223,6 +223,36 @@ def test_mariadb_suspension_outlives_the_daemon(world):
                            "the new daemon resumes the server")
             clients.wait_commits(primary)
     expect(world.in_node(primary, "pgrep -x mariadbd").out == server, "the same server continues")
+
+
+def test_mariadb_stays_suspended_beside_its_promoted_replica(world):
+    """The replica's acknowledgement of a commit is lost. After the promotion, the network heals in that direction
+    first, so a retransmission would make the closed connection look alive."""
+    orders = _begin(world)
+    lab, old = world.lab, orders.wait_healthy()
+    new = _other(old)
+    port = _sql(world, old, "SELECT SUBSTRING_INDEX(host, ':', -1) FROM information_schema.processlist "
+                            "WHERE command = 'Binlog Dump'").out.strip()
+
+    def socket(node):
+        return world.in_node(node, f"ss -Htn '( sport = {port} or dport = {port} )'").out
+
+    def resumptions():
+        return world.in_node(old, "cat /var/log/holdfastd.log").out.count("the server is resumed")
+    before = resumptions()
+    with _session(lab, old) as writer, ThreadPoolExecutor(1) as pool, udp_blocked(lab, old), ExitStack() as unheard:
+        unheard.enter_context(filtered(lab, old, f"ip saddr {lab[new].address()} tcp dport 3306 drop"))
+        pool.submit(writer, "INSERT INTO written VALUES (1)")
+        wait_until(lambda: _is_suspended(world, old), DEADLINE_S, "the server is suspended")
+        with filtered(lab, new, "tcp sport 3306 drop"), filtered(lab, old, "tcp flags & fin == fin drop"):
+            orders.wait_healthy(0, but=old)
+            unheard.close()
+            wait_until(lambda: not socket(new) or resumptions() > before, DEADLINE_S,
+                       "the replica's node has nothing left to retransmit")
+        wait_until(lambda: "ESTAB" not in socket(old), DEADLINE_S, "the former primary loses the connection")
+        expect(resumptions() == before, "the deposed server is not resumed")
+    world.cluster.wait_members(3)
+    expect(orders.wait_healthy() == new, "the former primary rejoins")
 
 
 def test_mariadb_is_suspended_only_while_isolated(world):

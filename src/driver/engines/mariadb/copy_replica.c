@@ -23,6 +23,7 @@
 #include "driver/engines/mariadb/copy_loss.h"
 #include "driver/engines/mariadb/tls.h"
 #include "driver/engines/server/copy.h"
+#include "driver/engines/server/replication/socket.h"
 
 #define ASK_MS 5000u
 #define LOOK_MS 5u
@@ -134,9 +135,13 @@ static bool stop_replica(struct hf_mariadb *own, const struct hf_driver_request 
                          struct hf_relay *ret)
 {
     struct hf_replica now;
-    return hf_mariadb_replica_stop(own, request, "") && ask(own, request, faithful) &&
-           hf_mariadb_replica_look(own, request, &now) &&
-           hf_mariadb_audit_relay(own, request, &now, ret) && restore_state(own, request, &now);
+    if (!hf_mariadb_replica_stop(own, request, "") || !ask(own, request, faithful) ||
+        !hf_mariadb_replica_look(own, request, &now))
+        return false;
+    /* A late acknowledgement would make a suspended primary resume beside its successor. */
+    if (request->copy.detach || request->copy.role == HF_COPY_PRIMARY)
+        hf_socket_abort_closed(now.source, (uint16_t)now.port);
+    return hf_mariadb_audit_relay(own, request, &now, ret) && restore_state(own, request, &now);
 }
 
 bool hf_mariadb_replica_detach(struct hf_mariadb *own, const struct hf_driver_request *request,

@@ -11,6 +11,8 @@
 
 #define ESTABLISHED 1U
 #define SYN_SENT 2U
+#define FIN_WAIT1 4U
+#define CLOSED_MAX 64U /* some kernels keep a destroyed socket */
 
 static struct tcp_info read_info(const char *message, size_t size)
 {
@@ -125,6 +127,16 @@ void hf_socket_abort_connect(uid_t user, const char *peer, uint16_t peer_port)
     struct search search = {.state = SYN_SENT, .peer = peer, .user = &user};
     if (peer[0] && peer_port && find(&search, 0, peer_port).family)
         ask(SOCK_DESTROY, search.best.family, search.best.id, 0, &search);
+}
+
+void hf_socket_abort_closed(const char *peer, uint16_t peer_port)
+{
+    for (unsigned n = 0; peer[0] && peer_port && n < CLOSED_MAX; n++) {
+        struct search search = {.state = FIN_WAIT1, .peer = peer};
+        if (!find(&search, 0, peer_port).family)
+            return;
+        ask(SOCK_DESTROY, search.best.family, search.best.id, 0, &search);
+    }
 }
 
 bool hf_socket_has_delivered(int fd)

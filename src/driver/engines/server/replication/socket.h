@@ -27,6 +27,10 @@ bool hf_socket_refresh(struct hf_socket *known);
  * on a kernel without CONFIG_INET_DIAG_DESTROY. */
 void hf_socket_abort_connect(uid_t user, const char *peer, uint16_t peer_port);
 
+/* Ends the retransmissions of the closed connections to exactly that address and port. It needs the
+ * same kernel option. */
+void hf_socket_abort_closed(const char *peer, uint16_t peer_port);
+
 /* Whether a socket of this process is connected, and the peer has acknowledged all its data. */
 bool hf_socket_has_delivered(int fd);
 
