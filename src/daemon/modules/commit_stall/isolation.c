@@ -144,7 +144,8 @@ void hf_isolation_pinged(struct hf_isolation *isolation, uint64_t answered)
     const struct hf_state *state = hf_core_state(isolation->host->core);
     for (uint16_t i = 0; i < HF_INSTANCES_MAX; i++) {
         const struct hf_isolated *one = &isolation->of[i];
-        if (one->risk_ms && hf_suspension_doubts(hf_rule_for_commits(state, i), one->said,
+        /* The report is judged by its own rule, which the cluster may have changed since. */
+        if (one->risk_ms && hf_suspension_doubts(isolation->sentry->of[i].rule, one->said,
                                                  answered != 0, members_on(state, i, answered)))
             hf_sentry_doubt(isolation->sentry, i, one->risk_ms,
                             answered ? 0 : out_of_contact(one->said));

@@ -313,6 +313,19 @@ static void test_only_awaited_replicas_count(void **state)
     assert_true(is_suspended());
 }
 
+/* The cluster drops the lost replica while the pings are under way. The other node answers. */
+static void test_a_new_rule_does_not_judge_an_old_report(void **state)
+{
+    (void)state;
+    begin_daemon(HF_CORE_MEMBER);
+    cluster.instances[0].copy.slack = 0;
+    cluster.instances[3].copy.stand = HF_STAND_OUT;
+    assert_true(observe(FIRST, FIRST));
+    cluster.instances[2].copy.stand = HF_STAND_OUT;
+    hf_isolation_pinged(&isolation, 1U << 2);
+    assert_false(is_suspended());
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -328,6 +341,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(test_one_lost_replica_is_no_risk, begin, end),
         cmocka_unit_test_setup_teardown(test_isolated_primary_resumes_with_one_replica, begin, end),
         cmocka_unit_test_setup_teardown(test_only_awaited_replicas_count, begin, end),
+        cmocka_unit_test_setup_teardown(test_a_new_rule_does_not_judge_an_old_report, begin, end),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
