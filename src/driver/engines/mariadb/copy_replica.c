@@ -131,17 +131,26 @@ static bool restore_state(struct hf_mariadb *own, const struct hf_driver_request
     return hf_mariadb_set_position(own, request, position);
 }
 
+/* A late acknowledgement would make a suspended primary resume beside its successor. A replica that
+ * has restarted no longer knows which member it followed. */
+static void abort_closed_connections(const struct hf_driver_request *request)
+{
+    for (unsigned k = 0; k < HF_MEMBERS_MAX; k++)
+        if (k != request->copy.self)
+            hf_socket_abort_closed(request->copy.nodes[k],
+                                   (uint16_t)hf_mariadb_source_port(request));
+}
+
 static bool stop_replica(struct hf_mariadb *own, const struct hf_driver_request *request,
                          struct hf_relay *ret)
 {
     struct hf_replica now;
-    if (!hf_mariadb_replica_stop(own, request, "") || !ask(own, request, faithful) ||
-        !hf_mariadb_replica_look(own, request, &now))
+    if (!hf_mariadb_replica_stop(own, request, ""))
         return false;
-    /* A late acknowledgement would make a suspended primary resume beside its successor. */
     if (request->copy.detach || request->copy.role == HF_COPY_PRIMARY)
-        hf_socket_abort_closed(now.source, (uint16_t)now.port);
-    return hf_mariadb_audit_relay(own, request, &now, ret) && restore_state(own, request, &now);
+        abort_closed_connections(request);
+    return ask(own, request, faithful) && hf_mariadb_replica_look(own, request, &now) &&
+           hf_mariadb_audit_relay(own, request, &now, ret) && restore_state(own, request, &now);
 }
 
 bool hf_mariadb_replica_detach(struct hf_mariadb *own, const struct hf_driver_request *request,

@@ -12,7 +12,7 @@
 #define ESTABLISHED 1U
 #define SYN_SENT 2U
 #define FIN_WAIT1 4U
-#define CLOSED_MAX 64U /* some kernels keep a destroyed socket */
+#define CLOSED_MAX 64U
 
 static struct tcp_info read_info(const char *message, size_t size)
 {
@@ -131,10 +131,12 @@ void hf_socket_abort_connect(uid_t user, const char *peer, uint16_t peer_port)
 
 void hf_socket_abort_closed(const char *peer, uint16_t peer_port)
 {
+    uint16_t previous = 0;
     for (unsigned n = 0; peer[0] && peer_port && n < CLOSED_MAX; n++) {
         struct search search = {.state = FIN_WAIT1, .peer = peer};
-        if (!find(&search, 0, peer_port).family)
+        if (!find(&search, 0, peer_port).family || search.best.id.idiag_sport == previous)
             return;
+        previous = search.best.id.idiag_sport;
         ask(SOCK_DESTROY, search.best.family, search.best.id, 0, &search);
     }
 }

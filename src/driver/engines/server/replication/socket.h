@@ -28,7 +28,7 @@ bool hf_socket_refresh(struct hf_socket *known);
 void hf_socket_abort_connect(uid_t user, const char *peer, uint16_t peer_port);
 
 /* Ends the retransmissions of the closed connections to exactly that address and port. It needs the
- * same kernel option. */
+ * same kernel option, and kernels before Linux 6.11 may keep such a socket. */
 void hf_socket_abort_closed(const char *peer, uint16_t peer_port);
 
 /* Whether a socket of this process is connected, and the peer has acknowledged all its data. */
