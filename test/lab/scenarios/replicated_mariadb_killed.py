@@ -19,6 +19,8 @@ from support.world import expect, wait_until
 CLUSTER = "replicated"
 PARTITIONS = int(os.environ.get("PARTITIONS", 3))
 QUERY_TIMEOUT_S = 1     # the shortest that JDBC offers
+RESERVED_PORT = 25306
+PORTS = f"{{ 3306, {RESERVED_PORT} }}"
 
 
 @contextmanager
@@ -225,14 +227,18 @@ def test_mariadb_suspension_outlives_the_daemon(world):
     expect(world.in_node(primary, "pgrep -x mariadbd").out == server, "the same server continues")
 
 
-def test_mariadb_stays_suspended_beside_its_promoted_replica(world):
+def _sender(world, primary, column):
+    return _sql(world, primary, f"SELECT {column} FROM information_schema.processlist "
+                                "WHERE command = 'Binlog Dump'").out.strip()
+
+
+def _expect_stays_suspended(orders):
     """The replica's acknowledgement of a commit is lost. After the promotion, the network heals in that direction
     first, so a retransmission would make the closed connection look alive."""
-    orders = _begin(world)
+    world = orders.world
     lab, old = world.lab, orders.wait_healthy()
     new = _other(old)
-    port = _sql(world, old, "SELECT SUBSTRING_INDEX(host, ':', -1) FROM information_schema.processlist "
-                            "WHERE command = 'Binlog Dump'").out.strip()
+    port = _sender(world, old, "SUBSTRING_INDEX(host, ':', -1)")
 
     def socket(node):
         return world.in_node(node, f"ss -Htn '( sport = {port} or dport = {port} )'").out
@@ -241,10 +247,10 @@ def test_mariadb_stays_suspended_beside_its_promoted_replica(world):
         return world.in_node(old, "cat /var/log/holdfastd.log").out.count("the server is resumed")
     before = resumptions()
     with _session(lab, old) as writer, ThreadPoolExecutor(1) as pool, udp_blocked(lab, old), ExitStack() as unheard:
-        unheard.enter_context(filtered(lab, old, f"ip saddr {lab[new].address()} tcp dport 3306 drop"))
+        unheard.enter_context(filtered(lab, old, f"ip saddr {lab[new].address()} tcp dport {PORTS} drop"))
         pool.submit(writer, "INSERT INTO written VALUES (1)")
         wait_until(lambda: _is_suspended(world, old), DEADLINE_S, "the server is suspended")
-        with filtered(lab, new, "tcp sport 3306 drop"), filtered(lab, old, "tcp flags & fin == fin drop"):
+        with filtered(lab, new, f"tcp sport {PORTS} drop"), filtered(lab, old, "tcp flags & fin == fin drop"):
             orders.wait_healthy(0, but=old)
             unheard.close()
             wait_until(lambda: not socket(new) or resumptions() > before, DEADLINE_S,
@@ -253,6 +259,31 @@ def test_mariadb_stays_suspended_beside_its_promoted_replica(world):
         expect(resumptions() == before, "the deposed server is not resumed")
     world.cluster.wait_members(3)
     expect(orders.wait_healthy() == new, "the former primary rejoins")
+
+
+def test_mariadb_stays_suspended_beside_its_promoted_replica(world):
+    _expect_stays_suspended(_begin(world))
+
+
+def test_mariadb_stays_suspended_on_the_reserved_port(world):
+    """A replica that found the primary full keeps its connection to the reserved port."""
+    orders = _begin(world)
+    primary = orders.wait_healthy()
+    sender = _sender(world, primary, "id")
+
+    def uses_reserved_port():
+        status = world.in_node(_other(primary), f"mariadb --no-defaults -e 'SHOW SLAVE STATUS\\G' "
+                                                f"--socket=/run/holdfast/orders@{_other(primary)}/mariadb.sock").out
+        return f"Master_Port: {RESERVED_PORT}" in status and "Slave_IO_Running: Yes" in status
+    with ExitStack() as sessions:
+        for _ in range(12):
+            sessions.enter_context(_session(world.lab, primary))
+        _sql(world, primary, f"SET GLOBAL max_connections = 10; KILL {sender}")
+        wait_until(uses_reserved_port, DEADLINE_S, "the replica connects to the reserved port")
+    wait_until(lambda: not _sql(world, primary, "SET GLOBAL max_connections = DEFAULT", check=False).rc, DEADLINE_S,
+               "the closed sessions have ended")
+    expect(orders.wait_healthy() == primary and uses_reserved_port(), "the replica stays on that port")
+    _expect_stays_suspended(orders)
 
 
 def test_mariadb_is_suspended_only_while_isolated(world):

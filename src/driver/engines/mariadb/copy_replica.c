@@ -13,6 +13,7 @@
 
 #include "base/clock.h"
 #include "base/cut.h"
+#include "driver/engines/mariadb/access.h"
 #include "driver/engines/mariadb/copy.h"
 #include "driver/engines/mariadb/copy_applier.h"
 #include "driver/engines/mariadb/copy_catchup.h"
@@ -132,13 +133,17 @@ static bool restore_state(struct hf_mariadb *own, const struct hf_driver_request
 }
 
 /* A late acknowledgement would make a suspended primary resume beside its successor. A replica that
- * has restarted no longer knows which member it followed. */
+ * has restarted no longer knows which member it followed, or on which port. */
 static void abort_closed_connections(const struct hf_driver_request *request)
 {
-    for (unsigned k = 0; k < HF_MEMBERS_MAX; k++)
-        if (k != request->copy.self)
-            hf_socket_abort_closed(request->copy.nodes[k],
-                                   (uint16_t)hf_mariadb_source_port(request));
+    uint16_t port = request->engine.port ? request->engine.port : MYSQL_PORT;
+    uint16_t reserved_port = (uint16_t)hf_mariadb_reserved_port(request);
+    for (unsigned k = 0; k < HF_MEMBERS_MAX; k++) {
+        if (k == request->copy.self)
+            continue;
+        hf_socket_abort_closed(request->copy.nodes[k], port);
+        hf_socket_abort_closed(request->copy.nodes[k], reserved_port);
+    }
 }
 
 static bool stop_replica(struct hf_mariadb *own, const struct hf_driver_request *request,
