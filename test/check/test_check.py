@@ -69,6 +69,18 @@ class Results(InDirectory):
         self.assertEqual([self.counts(script, False) for script in ("true", "false", "exit 77", "kill -9 $$")],
                          [(1, 0, 0), (0, 1, 0), (0, 0, 1), (0, 1, 0)])
 
+    def test_a_test_program_needs_its_summary(self):
+        def result(text):
+            return results_of(Job("j", ["build/test_a"]), 0, [(0, line) for line in text.split("\n")], 1)[0].result
+        begun, ended = "[==========] Running 2 test(s).\n", "[==========] 2 test(s) run.\n"
+        for text in (begun + ended, "..\nRan 2 tests in 0.1s\n\nOK", "Ran 0 tests in 0.1s\n\nOK (skipped=1)",
+                     "3 passed, 0 failed"):
+            self.assertEqual(result(text), "passed", text)
+        for text in ("", "F....", begun, begun + ended + begun, begun + "[  FAILED  ] a\n" + ended,
+                     (begun + ended).replace("2", "0"), "Ran 0 tests in 0.1s\n\nOK", "0 passed, 0 failed",
+                     "Ran 2 tests in 0.1s\n\nFAILED (failures=1)", "3 passed, 1 failed"):
+            self.assertEqual(result(text), "failed", text)
+
     def test_each_test_is_named(self):
         results = self.ran(f"{GOOD}; {BAD}; echo 3 passed, 3 failed", counted=True)
         self.assertEqual([(r.test, r.result) for r in results],

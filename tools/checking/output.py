@@ -1,6 +1,7 @@
 """Turns the output and exit status of a job into test results. A job that dies has failed, whatever it printed."""
 
 import re
+from pathlib import Path
 
 from .job import Job, Result
 
@@ -15,6 +16,12 @@ VERDICTS = {"ok": "passed", "passed": "passed", "skipped": "skipped"}
 CMOCKA_SKIP = re.compile(r"^\[ RUN +\] (.+)\n((?:[^[\n].*\n)*)\[  SKIPPED \] \1$", re.M)
 UNITTEST_SKIP = re.compile(r"^(\w+) \(\S+\)(?:\n.*)? \.\.\. skipped ['\"](.*)['\"]$", re.M)
 UNITTEST_SKIPS = re.compile(r"^OK \(skipped=\d+", re.M)
+# The summaries of cmocka, unittest and the programs that count their own tests.
+PASSED = re.compile(r"^(?:\[=+\] .*\b[1-9]\d* test\(s\) run|Ran [1-9]\d* tests? in .*\n\nOK|OK \(skipped="
+                    r"|[1-9]\d* passed, 0 failed)", re.M)
+FAILED = re.compile(r"^(?:\[  FAILED  \]|FAILED \(|\d+ passed, [1-9]\d* failed)", re.M)
+CMOCKA_BEGUN = re.compile(r"^\[=+\] .*Running \d+ test", re.M)
+CMOCKA_ENDED = re.compile(r"^\[=+\] .*test\(s\) run", re.M)
 # Also from a child process, whose exit status the test may not check.
 SANITIZER = re.compile(r"^.*(?:ERROR: \w+Sanitizer|: runtime error: ).*$", re.M)
 
@@ -48,6 +55,14 @@ def skipped_cases(job: Job, text: str) -> list[Result]:
     return [Result(f"{job.name}:{case}", "skipped", 0, reason.strip() or "no reason given") for case, reason in cases]
 
 
+def lacks_summary(job: Job, text: str) -> bool:
+    """A program named test_* can exit with 0 too early, for example if the code under test calls exit()."""
+    if not any(Path(word).name.startswith("test_") for word in job.argv):
+        return False
+    unfinished = len(CMOCKA_BEGUN.findall(text)) != len(CMOCKA_ENDED.findall(text))
+    return unfinished or not PASSED.search(text) or bool(FAILED.search(text))
+
+
 def results_of(job: Job, status: int, lines: Lines, seconds: float) -> list[Result]:
     text = "\n".join(line for _, line in lines)
     last = text.strip().rpartition("\n")[2]
@@ -57,6 +72,8 @@ def results_of(job: Job, status: int, lines: Lines, seconds: float) -> list[Resu
     if status == SKIP_STATUS and not any(one.result == "failed" for one in named_tests(job, lines)):
         return [Result(job.name, "skipped", seconds, last or "no reason given")]
     if not job.counted:
+        if not status and lacks_summary(job, text):
+            return [Result(job.name, "failed", seconds, f"exit status 0 without a summary of passed tests: {last}")]
         return [failure] if status else [Result(job.name, "passed", seconds), *skipped_cases(job, text)]
     found, closing = named_tests(job, lines), CLOSING.match(last)
     failed = sum(r.result == "failed" for r in found)
