@@ -107,7 +107,7 @@ static uint64_t observe_stall(struct sim_world *world, uint8_t n, uint16_t i, ui
     if (m != HF_NODE_NONE || !stall->unreached_ms)
         stall->unreached_ms = m != HF_NODE_NONE ? 0 : now_ms;
     bool tests = refused || hf_stall_is_suspected(stall, now_ms),
-         fails = !disk_answers(world, n, i);
+         fails = !disk_answers(world, n, i) || world->node[n].real[i].sick == SIM_SICK_FULL;
     if (tests && !fails)
         stall->tested_ms = now_ms;
     if (!tests || !fails || !stall->testing_ms)

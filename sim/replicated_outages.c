@@ -235,8 +235,14 @@ static void hang_disk(struct sim_world *world, uint16_t i, bool hangs)
     world->node[i - 1].real[i].sick = hangs ? SIM_SICK_HANGS : 0;
 }
 
-/* A freeze of the storage that all members share causes no failover. */
-static void unobserved_disk_hangs(struct sim_world *world, unsigned variant)
+static void fill_disk(struct sim_world *world, uint16_t i, bool fills)
+{
+    world->node[i - 1].real[i].sick = fills ? SIM_SICK_FULL : 0;
+}
+
+/* A fault of the storage that all members share causes no failover. */
+static void unobserved_disk_fails(struct sim_world *world, unsigned variant,
+                                  void (*fail)(struct sim_world *, uint16_t, bool))
 {
     *world->spec = sim_state_of(world)->spec;
     for (uint16_t i = 0; i <= 3; i++)
@@ -245,15 +251,25 @@ static void unobserved_disk_hangs(struct sim_world *world, unsigned variant)
     world->family->member[1].refuses = true;
     expect_no_pause(world, 12000 + 500 * variant);
     for (uint16_t i = 1; i <= 3; i++)
-        hang_disk(world, i, true);
+        fail(world, i, true);
     pass(world, 9000);
     for (uint16_t i = 1; i <= 3; i++)
-        hang_disk(world, i, false);
+        fail(world, i, false);
     expect(world, serves_after(world, 12000) == 1, "the primary stays");
-    hang_disk(world, 1, true);
+    fail(world, 1, true);
     expect(world, serves_after(world, 9000) != 1, "the primary is replaced");
-    hang_disk(world, 1, false);
+    fail(world, 1, false);
     world->family->member[1].refuses = false;
+}
+
+static void unobserved_disk_hangs(struct sim_world *world, unsigned variant)
+{
+    unobserved_disk_fails(world, variant, hang_disk);
+}
+
+static void unobserved_disk_fills(struct sim_world *world, unsigned variant)
+{
+    unobserved_disk_fails(world, variant, fill_disk);
 }
 
 /* Only the commits hang, so the primary's own disk check passes. */
@@ -335,6 +351,7 @@ const struct sim_story sim_outage_stories[] = {
      primary_pauses_during_a_rebuild,
      {TRIO, .quorum = true}},
     {"an unobserved disk hangs", unobserved_disk_hangs, {TRIO, .quorum = true}},
+    {"an unobserved disk fills", unobserved_disk_fills, {TRIO, .quorum = true}},
     {"one voter is locked out", one_voter_is_locked_out, {TRIO, .quorum = true}},
     {"one voter has no session", one_voter_has_no_session, {TRIO, .quorum = true}},
     {"an idle primary loses a voter", idle_primary_loses_a_voter, {TRIO, .quorum = true}},

@@ -119,6 +119,7 @@
     X(BACKLOG_ELECTED, 0, "an election ignores the log that a replica has yet to apply")           \
     X(SWITCHOVER_TO_BACKLOG, 0, "a switchover stops the primary for a replica with a backlog")     \
     X(UNOBSERVED_DISK_HANGS, 0, "a primary that refuses its observers keeps a hung disk for long") \
+    X(UNOBSERVED_DISK_FILLS, 0, "a primary that refuses its observers keeps a full disk for long") \
     X(HUNG_VOTER_STAYS, 0, "a frozen replica keeps its vote, and blocks the next election")        \
     X(STALL_IGNORED, 0, "a primary that runs but cannot commit is not replaced")                   \
     X(ONE_OBSERVER_DEPOSES, 0, "one replica with a broken link deposes the primary")               \

@@ -122,9 +122,10 @@ static void note(const struct hf_core *core, struct hf_symptom *sick,
 }
 
 /* Whether it has failed of it now; if not yet, it is looked at again in time. */
-static bool failed_of(struct hf_core *core, uint16_t i, const struct hf_symptom *sick)
+static bool failed_of(struct hf_core *core, uint16_t i, const struct hf_symptom *sick,
+                      uint32_t timeout_ms)
 {
-    uint64_t at = sick->since_ms + core->state.spec.instances[i].health.timeout_ms;
+    uint64_t at = sick->since_ms + timeout_ms;
     HF_ASSERT(core->local[i].phase == HF_ONLINE);
     if (!sick->status || !acting_helps(core, i, sick->status))
         return false;
@@ -185,6 +186,14 @@ static uint32_t write_timeout_ms(struct hf_core *core, uint16_t i)
     return stall_ms < usual_ms && hf_blame_needs_test_writes(core, i) ? stall_ms : usual_ms;
 }
 
+/* Replicas without a session cannot see a full disk either. It then counts after HF_STALL_MS. */
+static uint32_t full_timeout_ms(struct hf_core *core, uint16_t i)
+{
+    uint32_t usual_ms = core->state.spec.instances[i].health.timeout_ms;
+    uint32_t write_ms = write_timeout_ms(core, i);
+    return write_ms < usual_ms && !HF_PLANTED(UNOBSERVED_DISK_FILLS) ? write_ms * 2 / 3 : usual_ms;
+}
+
 /* A check whose write is late is not restarted, so that the time keeps counting. */
 static uint32_t adapt_disk_check(struct hf_core *core, uint16_t i)
 {
@@ -232,8 +241,8 @@ void hf_local_health(struct hf_core *core, uint16_t i)
         local->event_wall_ms -= timeout_ms - timeout_ms / 6; /* halfway between two test writes */
         return;
     }
-    if (!failed_of(core, i, &local->engine_sick))
-        (void)failed_of(core, i, &local->disk_sick);
+    if (!failed_of(core, i, &local->engine_sick, spec->health.timeout_ms))
+        (void)failed_of(core, i, &local->disk_sick, full_timeout_ms(core, i));
 }
 
 void hf_local_watch(struct hf_core *core, uint16_t i)

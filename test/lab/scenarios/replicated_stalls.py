@@ -73,18 +73,26 @@ def test_replicated_stall_disk(world):
     _postgresql(world, lambda node: faults.disk_hung(world.lab, node))
 
 
-def test_replicated_stall_disk_without_observers(world):
+def _without_observers(world, fault):
     """The replicas stream, but cannot open the session in which they would see the stall."""
     orders = Replicated(world, more=UNLIMITED + "    health: {timeout: 10min}\n").begin()
     primary = orders.wait_healthy()
     orders.sql("ALTER DATABASE postgres CONNECTION LIMIT 0")
     orders.sql("SELECT pg_terminate_backend(pid) FROM pg_stat_activity "
                "WHERE usename = 'holdfast_replication' AND backend_type = 'client backend'")
-    with orders.rows() as client, faults.disk_hung(world.lab, primary):
+    with orders.rows() as client, fault(primary):
         orders.wait_healthy(0, but=primary)
         client.wait_rows(30, DEADLINE_S)
         print(f"    longest outage: {max(gap['ms'] for gap in client.outages(0))} ms")
     orders.wait_healthy()
+
+
+def test_replicated_stall_disk_without_observers(world):
+    _without_observers(world, lambda node: faults.disk_hung(world.lab, node))
+
+
+def test_replicated_stall_full_disk_without_observers(world):
+    _without_observers(world, lambda node: faults.disk_full(world.lab, node))
 
 
 def test_replicated_stall_stutter(world):
