@@ -209,6 +209,7 @@ static const struct directed {
     {HF_PLANT_SWITCHOVER_TO_BACKLOG, sim_replicated_stories},
     {HF_PLANT_UNOBSERVED_DISK_HANGS, sim_replicated_stories},
     {HF_PLANT_UNOBSERVED_DISK_FILLS, sim_replicated_stories},
+    {HF_PLANT_FULL_DISK_IS_NO_OUTAGE, sim_replicated_stories},
     {HF_PLANT_EXIT_BEGINS_OUTAGE, sim_replicated_stories},
     {HF_PLANT_RECOVERY_IS_NO_OUTAGE, sim_replicated_stories},
     {HF_PLANT_LOCKED_OUT_VOTER_OBJECTS, sim_replicated_stories},

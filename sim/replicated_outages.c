@@ -257,7 +257,11 @@ static void unobserved_disk_fails(struct sim_world *world, unsigned variant,
         fail(world, i, false);
     expect(world, serves_after(world, 12000) == 1, "the primary stays");
     fail(world, 1, true);
-    expect(world, serves_after(world, 9000) != 1, "the primary is replaced");
+    uint16_t primary = serves_after(world, 9000);
+    const struct hf_takeover *takeover = &member(world, primary)->takeover;
+    expect(world, primary != 1, "the primary is replaced");
+    expect(world, takeover->online_ms >= takeover->noticed_ms + HF_STALL_MS,
+           "the outage includes the detection");
     fail(world, 1, false);
     world->family->member[1].refuses = false;
 }

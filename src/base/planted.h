@@ -120,6 +120,7 @@
     X(SWITCHOVER_TO_BACKLOG, 0, "a switchover stops the primary for a replica with a backlog")     \
     X(UNOBSERVED_DISK_HANGS, 0, "a primary that refuses its observers keeps a hung disk for long") \
     X(UNOBSERVED_DISK_FILLS, 0, "a primary that refuses its observers keeps a full disk for long") \
+    X(FULL_DISK_IS_NO_OUTAGE, 0, "an outage omits the detection of an unobserved full disk")       \
     X(HUNG_VOTER_STAYS, 0, "a frozen replica keeps its vote, and blocks the next election")        \
     X(STALL_IGNORED, 0, "a primary that runs but cannot commit is not replaced")                   \
     X(ONE_OBSERVER_DEPOSES, 0, "one replica with a broken link deposes the primary")               \

@@ -194,6 +194,18 @@ static uint32_t full_timeout_ms(struct hf_core *core, uint16_t i)
     return write_ms < usual_ms && !HF_PLANTED(UNOBSERVED_DISK_FILLS) ? write_ms * 2 / 3 : usual_ms;
 }
 
+/* Without the replicas' reports, the outage counts from the first test write that failed. */
+static void watch_space(struct hf_core *core, uint16_t i)
+{
+    struct hf_local *local = &core->local[i];
+    uint32_t usual_ms = core->state.spec.instances[i].health.timeout_ms;
+    uint32_t timeout_ms = full_timeout_ms(core, i);
+    uint64_t full_ms = core->now_ms - local->disk_sick.since_ms;
+    if (failed_of(core, i, &local->disk_sick, timeout_ms) && timeout_ms < usual_ms &&
+        !HF_PLANTED(FULL_DISK_IS_NO_OUTAGE))
+        local->event_wall_ms -= full_ms < usual_ms ? full_ms : usual_ms;
+}
+
 /* A check whose write is late is not restarted, so that the time keeps counting. */
 static uint32_t adapt_disk_check(struct hf_core *core, uint16_t i)
 {
@@ -242,7 +254,7 @@ void hf_local_health(struct hf_core *core, uint16_t i)
         return;
     }
     if (!failed_of(core, i, &local->engine_sick, spec->health.timeout_ms))
-        (void)failed_of(core, i, &local->disk_sick, full_timeout_ms(core, i));
+        watch_space(core, i);
 }
 
 void hf_local_watch(struct hf_core *core, uint16_t i)

@@ -275,6 +275,21 @@ static uint64_t due_ms(const struct check *check, uint64_t usual_ms)
     return full && soon_ms < usual_ms ? soon_ms : usual_ms;
 }
 
+/* A member's test write comes early if its disk fills, because that time dates an outage. Returns
+ * false if the stream was ended. */
+static bool rest(const struct check *check, uint64_t until_ms)
+{
+    struct hf_file_room room;
+    for (uint64_t at_ms; check->request->copy.replicated &&
+                         (at_ms = hf_turns_next(hf_monotonic_ms(), FULL_AGAIN_MS)) < until_ms;) {
+        if (!hf_turns_sleep(at_ms))
+            return false;
+        if (hf_file_room(check->places[0].path, &room) == 0 && room.size && room.free < ROOM)
+            return true;
+    }
+    return hf_turns_sleep(until_ms);
+}
+
 void hf_disk_check(const struct hf_driver_request *request, hf_driver_reply_fn send, void *user)
 {
     struct check check = {.request = request};
@@ -295,7 +310,7 @@ void hf_disk_check(const struct hf_driver_request *request, hf_driver_reply_fn s
     (void)sem_init(&check.written, 0, 0);
     do
         next_ms = hf_turns_next(hf_monotonic_ms(), interval_ms);
-    while (turn(&check, interval_ms, send, user) == 0 && hf_turns_sleep(due_ms(&check, next_ms)));
+    while (turn(&check, interval_ms, send, user) == 0 && rest(&check, due_ms(&check, next_ms)));
     if (!check.writes)
         return;
     check.writes = false;

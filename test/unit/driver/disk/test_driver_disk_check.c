@@ -148,6 +148,29 @@ static void test_full(void **state)
     assert_in_range(reply.room[0].free, 0, 1 << 20);
 }
 
+static int fill_after_success(void *user, const struct hf_driver_reply *reply)
+{
+    struct heard *heard = user;
+    if (reply->status != HF_DRV_OK)
+        return take(user, reply);
+    if (!heard->count++)
+        fill_it("big");
+    return 0;
+}
+
+/* The next regular test write would come too late for this test. */
+static void test_a_member_notices_a_full_disk_early(void **state)
+{
+    struct heard heard = {0};
+    (void)state;
+    request.copy.replicated = true;
+    request.disk_count = 0;
+    request.interval_ms = UINT32_MAX / 2;
+    hf_driver_run(&request, fill_after_success, &heard);
+    assert_int_equal(heard.count, 2);
+    assert_int_equal(heard.last.status, HF_DRV_DISK_FULL);
+}
+
 static void test_read_only(void **state)
 {
     (void)state;
@@ -184,6 +207,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(test_writes_and_leaves_nothing, set_up, tear_down),
         cmocka_unit_test_setup_teardown(test_room_of_root, set_up, tear_down),
         cmocka_unit_test_setup_teardown(test_full, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(test_a_member_notices_a_full_disk_early, set_up, tear_down),
         cmocka_unit_test_setup_teardown(test_read_only, set_up, tear_down),
         cmocka_unit_test_setup_teardown(test_no_right, set_up, tear_down),
         cmocka_unit_test_setup_teardown(test_unknown_user, set_up, tear_down),
