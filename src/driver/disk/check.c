@@ -61,6 +61,7 @@ struct check {
     pthread_t writer;
     _Atomic pid_t writer_id;
     bool writes; /* while there is one */
+    bool early;  /* no test write is due; the writer clears this if it makes one anyway */
     sem_t due, written;
 };
 
@@ -194,6 +195,13 @@ static void write_all(struct check *check, bool theirs)
         look_at_room(check, &check->found);
 }
 
+static bool lacks_room(const struct check *check)
+{
+    struct hf_driver_reply seen = {0};
+    look_at_room(check, &seen);
+    return seen.room[0].bytes && seen.room[0].free < ROOM;
+}
+
 /* The thread that writes. It stays: to make one costs a fifth of a check. */
 static void *write_again(void *argument)
 {
@@ -205,7 +213,10 @@ static void *write_again(void *argument)
             continue;
         if (!check->writes)
             return NULL;
-        write_all(check, theirs);
+        if (check->early && theirs && lacks_room(check))
+            check->early = false;
+        if (!check->early)
+            write_all(check, theirs);
         (void)sem_post(&check->written);
     }
 }
@@ -263,31 +274,19 @@ static int turn(struct check *check, uint32_t interval_ms, hf_driver_reply_fn se
     }
     if (check->found.status == HF_DRV_DISK_FULL && !admits_start(check->request))
         check->found.status = HF_DRV_DISK_CRAMMED;
-    return r == 0 ? send(user, &check->found) : r;
+    return r == 0 && !check->early ? send(user, &check->found) : r;
 }
 
-/* While a disk is reported as full, `status` recommends a failover. */
-static uint64_t due_ms(const struct check *check, uint64_t usual_ms)
+/* While a disk is reported as full, `status` recommends a failover. A member also reads its free
+ * space between test writes, because the time at which its disk fills can date an outage. */
+static bool wait_for_turn(struct check *check, uint64_t usual_ms)
 {
     bool full =
         check->found.status == HF_DRV_DISK_FULL || check->found.status == HF_DRV_DISK_CRAMMED;
     uint64_t soon_ms = hf_monotonic_ms() + FULL_AGAIN_MS;
-    return full && soon_ms < usual_ms ? soon_ms : usual_ms;
-}
-
-/* A member's test write comes early if its disk fills, because that time dates an outage. Returns
- * false if the stream was ended. */
-static bool rest(const struct check *check, uint64_t until_ms)
-{
-    struct hf_file_room room;
-    for (uint64_t at_ms; check->request->copy.replicated &&
-                         (at_ms = hf_turns_next(hf_monotonic_ms(), FULL_AGAIN_MS)) < until_ms;) {
-        if (!hf_turns_sleep(at_ms))
-            return false;
-        if (hf_file_room(check->places[0].path, &room) == 0 && room.size && room.free < ROOM)
-            return true;
-    }
-    return hf_turns_sleep(until_ms);
+    bool soon = (full || check->request->copy.replicated) && soon_ms < usual_ms;
+    check->early = soon && !full;
+    return hf_turns_sleep(soon ? soon_ms : usual_ms);
 }
 
 void hf_disk_check(const struct hf_driver_request *request, hf_driver_reply_fn send, void *user)
@@ -305,12 +304,12 @@ void hf_disk_check(const struct hf_driver_request *request, hf_driver_reply_fn s
         (void)send(user, &reply);
         return;
     }
-    uint64_t next_ms;
+    uint64_t next_ms = 0;
     (void)sem_init(&check.due, 0, 0);
     (void)sem_init(&check.written, 0, 0);
     do
-        next_ms = hf_turns_next(hf_monotonic_ms(), interval_ms);
-    while (turn(&check, interval_ms, send, user) == 0 && rest(&check, due_ms(&check, next_ms)));
+        next_ms = check.early ? next_ms : hf_turns_next(hf_monotonic_ms(), interval_ms);
+    while (turn(&check, interval_ms, send, user) == 0 && wait_for_turn(&check, next_ms));
     if (!check.writes)
         return;
     check.writes = false;
