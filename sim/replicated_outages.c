@@ -240,9 +240,7 @@ static void fill_disk(struct sim_world *world, uint16_t i, bool fills)
     world->node[i - 1].real[i].sick = fills ? SIM_SICK_FULL : 0;
 }
 
-/* A fault of the storage that all members share causes no failover. */
-static void unobserved_disk_fails(struct sim_world *world, unsigned variant,
-                                  void (*fail)(struct sim_world *, uint16_t, bool))
+static void refuse_observers(struct sim_world *world, unsigned variant)
 {
     *world->spec = sim_state_of(world)->spec;
     for (uint16_t i = 0; i <= 3; i++)
@@ -250,6 +248,13 @@ static void unobserved_disk_fails(struct sim_world *world, unsigned variant,
     expect(world, sim_apply(world, world->spec), "the configuration is accepted");
     world->family->member[1].refuses = true;
     expect_no_pause(world, 12000 + 500 * variant);
+}
+
+/* A fault of the storage that all members share causes no failover. */
+static void unobserved_disk_fails(struct sim_world *world, unsigned variant,
+                                  void (*fail)(struct sim_world *, uint16_t, bool))
+{
+    refuse_observers(world, variant);
     for (uint16_t i = 1; i <= 3; i++)
         fail(world, i, true);
     pass(world, 9000);
@@ -274,6 +279,21 @@ static void unobserved_disk_hangs(struct sim_world *world, unsigned variant)
 static void unobserved_disk_fills(struct sim_world *world, unsigned variant)
 {
     unobserved_disk_fails(world, variant, fill_disk);
+}
+
+/* Space is freed after two test writes have failed, and the next one is late. */
+static void unobserved_disk_fills_briefly(struct sim_world *world, unsigned variant)
+{
+    refuse_observers(world, variant);
+    fill_disk(world, 1, true);
+    while (!world->node[0].core->local[1].disk_sick.status)
+        pass(world, 1);
+    pass(world, 3500);
+    world->node[0].real[1].sick = SIM_SICK_HANGS;
+    pass(world, 2500);
+    fill_disk(world, 1, false);
+    expect(world, serves_after(world, 12000) == 1, "the primary stays");
+    world->family->member[1].refuses = false;
 }
 
 /* Only the commits hang, so the primary's own disk check passes. */
@@ -356,6 +376,7 @@ const struct sim_story sim_outage_stories[] = {
      {TRIO, .quorum = true}},
     {"an unobserved disk hangs", unobserved_disk_hangs, {TRIO, .quorum = true}},
     {"an unobserved disk fills", unobserved_disk_fills, {TRIO, .quorum = true}},
+    {"an unobserved disk fills briefly", unobserved_disk_fills_briefly, {TRIO, .quorum = true}},
     {"one voter is locked out", one_voter_is_locked_out, {TRIO, .quorum = true}},
     {"one voter has no session", one_voter_has_no_session, {TRIO, .quorum = true}},
     {"an idle primary loses a voter", idle_primary_loses_a_voter, {TRIO, .quorum = true}},

@@ -122,10 +122,9 @@ static void note(const struct hf_core *core, struct hf_symptom *sick,
 }
 
 /* Whether it has failed of it now; if not yet, it is looked at again in time. */
-static bool failed_of(struct hf_core *core, uint16_t i, const struct hf_symptom *sick,
-                      uint32_t timeout_ms)
+static bool failed_of(struct hf_core *core, uint16_t i, const struct hf_symptom *sick)
 {
-    uint64_t at = sick->since_ms + timeout_ms;
+    uint64_t at = sick->since_ms + core->state.spec.instances[i].health.timeout_ms;
     HF_ASSERT(core->local[i].phase == HF_ONLINE);
     if (!sick->status || !acting_helps(core, i, sick->status))
         return false;
@@ -186,26 +185,6 @@ static uint32_t write_timeout_ms(struct hf_core *core, uint16_t i)
     return stall_ms < usual_ms && hf_blame_needs_test_writes(core, i) ? stall_ms : usual_ms;
 }
 
-/* Replicas without a session cannot see a full disk either. It then counts after HF_STALL_MS. */
-static uint32_t full_timeout_ms(struct hf_core *core, uint16_t i)
-{
-    uint32_t usual_ms = core->state.spec.instances[i].health.timeout_ms;
-    uint32_t write_ms = write_timeout_ms(core, i);
-    return write_ms < usual_ms && !HF_PLANTED(UNOBSERVED_DISK_FILLS) ? write_ms * 2 / 3 : usual_ms;
-}
-
-/* Without the replicas' reports, the outage counts from the first test write that failed. */
-static void watch_space(struct hf_core *core, uint16_t i)
-{
-    struct hf_local *local = &core->local[i];
-    uint32_t usual_ms = core->state.spec.instances[i].health.timeout_ms;
-    uint32_t timeout_ms = full_timeout_ms(core, i);
-    uint64_t full_ms = core->now_ms - local->disk_sick.since_ms;
-    if (failed_of(core, i, &local->disk_sick, timeout_ms) && timeout_ms < usual_ms &&
-        !HF_PLANTED(FULL_DISK_IS_NO_OUTAGE))
-        local->event_wall_ms -= full_ms < usual_ms ? full_ms : usual_ms;
-}
-
 /* A check whose write is late is not restarted, so that the time keeps counting. */
 static uint32_t adapt_disk_check(struct hf_core *core, uint16_t i)
 {
@@ -253,8 +232,8 @@ void hf_local_health(struct hf_core *core, uint16_t i)
         local->event_wall_ms -= timeout_ms - timeout_ms / 6; /* halfway between two test writes */
         return;
     }
-    if (!failed_of(core, i, &local->engine_sick, spec->health.timeout_ms))
-        watch_space(core, i);
+    if (!failed_of(core, i, &local->engine_sick))
+        (void)failed_of(core, i, &local->disk_sick);
 }
 
 void hf_local_watch(struct hf_core *core, uint16_t i)
@@ -343,6 +322,22 @@ void hf_local_probed(struct hf_core *core, uint16_t i, const struct hf_event_ste
         memset(&local->engine_sick, 0, sizeof(local->engine_sick));
 }
 
+/* Replicas without a session cannot see a full disk either. The primary then fails at the first
+ * test write that finds it full after HF_STALL_MS, and that time is part of the outage. */
+static void judge_full_disk(struct hf_core *core, uint16_t i)
+{
+    struct hf_local *local = &core->local[i];
+    uint32_t usual_ms = core->state.spec.instances[i].health.timeout_ms;
+    uint32_t write_ms = write_timeout_ms(core, i);
+    uint64_t full_ms = core->now_ms - local->disk_sick.since_ms;
+    if (write_ms == usual_ms || full_ms < write_ms * 2 / 3 || HF_PLANTED(UNOBSERVED_DISK_FILLS) ||
+        !acting_helps(core, i, HF_STEP_DISK_FULL))
+        return;
+    hf_local_fail(core, i, HF_STEP_DISK_FULL, local->disk_sick.text);
+    if (local->phase == HF_FAILED && !HF_PLANTED(FULL_DISK_IS_NO_OUTAGE))
+        local->event_wall_ms -= full_ms < usual_ms ? full_ms : usual_ms;
+}
+
 void hf_local_written(struct hf_core *core, uint16_t i, const struct hf_event_step *step)
 {
     struct hf_local *local = &core->local[i];
@@ -356,10 +351,12 @@ void hf_local_written(struct hf_core *core, uint16_t i, const struct hf_event_st
         memset(&local->disk_sick, 0, sizeof(local->disk_sick));
     if (!counts(core, i, step->status))
         return;
-    if (step->status == HF_STEP_DISK_FULL)
-        note(core, &local->disk_sick, step);
-    else
+    if (step->status != HF_STEP_DISK_FULL) {
         hf_local_fail(core, i, step->status, step->text);
+        return;
+    }
+    note(core, &local->disk_sick, step);
+    judge_full_disk(core, i);
 }
 
 bool hf_local_disk_hangs(const struct hf_core *core, uint16_t i)

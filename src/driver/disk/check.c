@@ -283,7 +283,7 @@ static bool wait_for_turn(struct check *check, uint64_t usual_ms)
 {
     bool full =
         check->found.status == HF_DRV_DISK_FULL || check->found.status == HF_DRV_DISK_CRAMMED;
-    uint64_t soon_ms = hf_monotonic_ms() + FULL_AGAIN_MS;
+    uint64_t soon_ms = hf_turns_next(hf_monotonic_ms(), FULL_AGAIN_MS);
     bool soon = (full || check->request->copy.replicated) && soon_ms < usual_ms;
     check->early = soon && !full;
     return hf_turns_sleep(soon ? soon_ms : usual_ms);
