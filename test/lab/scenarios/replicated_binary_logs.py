@@ -1,10 +1,13 @@
-"""A MySQL or MariaDB member that was absent catches up from binary logs, without a full copy."""
+"""The binary logs of MySQL and MariaDB: an absent member catches up from them, and a rotation blocks nothing."""
 
-from support.mysqld import Mysqld
+from concurrent.futures import ThreadPoolExecutor
+
+from support import answers, faults
+from support.mysqld import SCHEMA, Mysqld
 from support.replicated import DATA, DEADLINE_S
 from support.world import expect, wait_until
 
-from .replicated_members import MYSQL
+from .replicated_members import MYSQL, _cut_replication, _rebuild_while_commits_wait
 
 CLUSTER = "replicated"
 RECENT_FILES = 16       # a member keeps so many even if nobody needs them
@@ -89,3 +92,46 @@ def test_binary_logs_mariadb(world):
 
 def test_binary_logs_mysql(world):
     _absent_member(world, MYSQL)
+
+
+def _rotating(orders, node):
+    """MySQL's rotation waits for the commits that wait for a replica, and blocks SHOW BINARY LOG STATUS meanwhile."""
+    return faults.repeated(lambda: orders.attempt(node, "DO SLEEP(0.1); FLUSH LOCAL BINARY LOGS"))
+
+
+def _unlogged_gtid_delays_nothing(orders, primary, lost):
+    """A session owns a GTID that no replica can have."""
+    owner = "SELECT ID FROM information_schema.PROCESSLIST WHERE INFO = 'DO SLEEP(100)'"
+    with ThreadPoolExecutor(1) as pool:
+        pool.submit(orders.attempt, primary, "SET gtid_next = '11111111-1111-1111-1111-111111111111:1'; DO SLEEP(100)")
+        session = wait_until(lambda: orders.admin(primary, owner), DEADLINE_S, "the session owns the GTID")
+        with _cut_replication(orders, lost):
+            acknowledged = orders.insert(primary, "beside")
+        orders.attempt(primary, f"KILL {session}")
+    expect(acknowledged, "the healthy replica releases the commit")
+
+
+def test_binary_log_rotates_while_a_replica_fails(world):
+    orders = Mysqld(world, MYSQL, "    replicas: {commit: all, required: 1}\n").begin()
+    primary, (lost, healthy) = orders.wait_healthy(), orders.replicas()
+    since = answers.history_end(world)
+    with ThreadPoolExecutor(1) as pool, _cut_replication(orders, lost):
+        commit = pool.submit(orders.insert, primary, "held")
+        with _rotating(orders, primary):
+            expect(commit.result(), "the healthy replica releases the commit, and its client stays connected")
+    with orders.writing(), _rotating(orders, primary):
+        expect(orders.wait_healthy() == primary, "the other replica rejoins the commit rule")
+    _unlogged_gtid_delays_nothing(orders, primary, lost)
+    dropped = answers.records(world, primary, since, "copy-silent", member=f"orders@{healthy}")
+    expect(not dropped, f"the healthy replica stays synchronized: {dropped}")
+
+
+def test_binary_log_rotates_before_a_clone(world):
+    orders = Mysqld(world, MYSQL, "    replicas: {required: 1}\n    members: {db3: {synchronous: false}}\n")
+    orders.make_directories()
+    world.cluster.apply(orders.yaml(), "db1", "--no-wait", "--yes")
+    primary = orders.wait_healthy(1)
+    orders.admin(primary, SCHEMA)
+    wait_until(lambda: orders.attempt("db3", "SELECT 1 FROM hf.t").rc == 0, DEADLINE_S, "db3 replicates")
+    with _rotating(orders, primary):
+        _rebuild_while_commits_wait(orders)

@@ -19,6 +19,7 @@
 #include "base/json.h"
 #include "base/theirs.h"
 #include "driver/engines/mariadb/copy_gate.h"
+#include "driver/engines/mysql/mysql.h"
 #include "driver/engines/server/copy.h"
 #include "driver/ship/ship.h"
 
@@ -83,7 +84,7 @@ static void repeat(const struct hf_driver_request *request, const struct hf_repl
     mysql_close(source);
 }
 
-static bool has_everything(MYSQL *source, const struct hf_replica *replica)
+static bool is_at_end_of_log(MYSQL *source, const struct hf_replica *replica)
 {
     MYSQL_RES *result =
         mysql_query(source, hf_dialect_log_status(source)) == 0 ? mysql_store_result(source) : NULL;
@@ -92,6 +93,24 @@ static bool has_everything(MYSQL *source, const struct hf_replica *replica)
         row && strcmp(row[0], replica->file) == 0 && strtoull(row[1], NULL, 10) == replica->offset;
     mysql_free_result(result);
     return level;
+}
+
+/* The position in the log is unavailable while a rotation waits for the commits, so GTIDs come
+ * first. They cannot decide if a session has set gtid_next, because it may have logged nothing. */
+static bool has_everything(MYSQL *source, const struct hf_replica *replica)
+{
+    static const char only_own[] = "SELECT REGEXP_REPLACE(@@global.gtid_owned, "
+                                   "CONCAT('^', @@server_uuid, '[0-9:#]*$'), '')";
+    struct hf_strbuf HF_STRBUF_CLEANUP state;
+    struct hf_gtids logged = {0};
+    struct hf_error error;
+    hf_strbuf_init(&state);
+    if (!hf_mysql_fetch_state(source, &state, &error) || !state.length ||
+        !hf_gtids_add(&logged, state.data))
+        return false;
+    return hf_gtids_cover(&replica->received, &logged) ||
+           (!hf_mariadb_source_check(source, only_own, &error) &&
+            is_at_end_of_log(source, replica));
 }
 
 void hf_mariadb_acknowledge(struct hf_mariadb_receipt *receipt,

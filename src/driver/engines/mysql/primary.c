@@ -4,10 +4,11 @@
  * A shutdown would report such commits as successful, and a clone does not finish while they exist.
  * KILL closes the connection of a waiting commit, so its client never learns of a success.
  */
-#include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 
 #include "base/clock.h"
+#include "base/theirs.h"
 #include "driver/engines/mariadb/copy_gate.h"
 #include "driver/engines/mariadb/copy_receipt.h"
 #include "driver/engines/mysql/mysql.h"
@@ -37,24 +38,23 @@ bool hf_mysql_block_commits(struct hf_mariadb *own, const struct hf_driver_reque
             hf_mariadb_take_lock(own, request, "FLUSH TABLES WITH READ LOCK", until_ms));
 }
 
-/* Only commits up to the position are released, and their clients are disconnected first. The
- * commit rule stays in force for all others, also if this process ends at any point. */
+/* Only commits up to the present end of the log are released, and their clients are disconnected
+ * first. The commit rule stays in force for all others, also if this process ends at any point.
+ * The server does not report that position while a rotation of the log waits for those commits. */
 void hf_mysql_release_commits(struct hf_mariadb *own, const struct hf_driver_request *request,
                               const char *clients, struct hf_mariadb *sessions, unsigned needed)
 {
-    struct hf_strbuf HF_STRBUF_CLEANUP status;
     uint64_t until_ms = hf_monotonic_ms() + ASK_MS;
-    hf_strbuf_init(&status);
-    bool ended =
-        hf_mariadb_do(own, request, "DO 0", until_ms) &&
-        hf_mariadb_read(own, request, hf_dialect_log_status(own->client), until_ms, &status) &&
-        hf_mariadb_end_sessions(own, request, clients, until_ms);
-    char *rest = status.data;
-    const char *file = strsep(&rest, "\n");
-    for (unsigned n = 0; ended && rest && n < needed; n++) {
+    json_auto_t *logs = hf_mariadb_list_logs(request);
+    const char *path = json_string_value(json_array_get(logs, json_array_size(logs) - 1));
+    struct stat log;
+    bool ended = path && hf_theirs_stat(request->engine.user, path, &log) == 0 &&
+                 hf_mariadb_end_sessions(own, request, clients, until_ms);
+    for (unsigned n = 0; ended && n < needed; n++) {
         ended = hf_mariadb_do(&sessions[n], request, "DO 0", until_ms);
         if (ended)
-            hf_mariadb_request_log(sessions[n].client, file, strtoull(rest, NULL, 10), n + 1);
+            hf_mariadb_request_log(sessions[n].client, strrchr(path, '/') + 1,
+                                   (uint64_t)log.st_size, n + 1);
         hf_mariadb_close(&sessions[n]);
     }
 }

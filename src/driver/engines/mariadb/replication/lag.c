@@ -7,6 +7,7 @@
  */
 #include <inttypes.h>
 
+#include "base/clock.h"
 #include "base/cut.h"
 #include "driver/engines/mariadb/replication/primary.h"
 #include "driver/engines/server/replication/observer.h"
@@ -14,6 +15,7 @@
 #define UNHEARD_MS (3 * HF_SILENT_MS) /* three heartbeats */
 #define NEAR_MS (2 * HF_SILENT_MS)
 #define ASK_MS 2000U
+#define BUSY_MS 100U
 #define ABANDONED_MS 3000U    /* longer than slave_net_timeout on a replica */
 #define HEARTBEAT_BYTES 1024U /* the host of a frozen replica still accepts heartbeats */
 
@@ -29,6 +31,7 @@ void hf_lead_resume(struct lead *lead, const struct lead *before)
         one->complete_ms = 0;
         if (before && one->silent && is_admitted(before, k) == is_admitted(lead, k))
             continue;
+        one->silent = false;
         one->judged_ms = lead->began_ms;
         one->entered_ms = 0;
     }
@@ -39,6 +42,16 @@ void hf_lead_resume(struct lead *lead, const struct lead *before)
     lead->looked = before->looked; /* that query would wait behind the commits */
     lead->filters = before->filters;
     lead->distrust_ms = before->distrust_ms;
+}
+
+/* Only a poll notices the brief signals of a replica. */
+void hf_lead_discount(struct lead *lead, uint64_t began_ms)
+{
+    uint64_t now_ms = hf_monotonic_ms();
+    for (unsigned k = 0; now_ms >= began_ms + BUSY_MS && k < HF_MEMBERS_MAX; k++) {
+        if (!lead->of[k].silent)
+            lead->of[k].judged_ms = now_ms;
+    }
 }
 
 static struct hf_socket find_link(const struct lead *lead, uint16_t peer_port)

@@ -158,8 +158,12 @@ static void forget_proof(struct lead *lead)
 
 static bool look(struct lead *lead)
 {
-    if (!lead->told && !hf_mariadb_await(&lead->main, lead->request, hf_monotonic_ms() + ASK_MS))
-        return false;
+    if (!lead->told) {
+        uint64_t began_ms = hf_monotonic_ms();
+        if (!hf_mariadb_await(&lead->main, lead->request, began_ms + ASK_MS))
+            return false;
+        hf_lead_discount(lead, began_ms);
+    }
     lead->told = true;
     for (unsigned k = 0; k < HF_MEMBERS_MAX; k++)
         lead->of[k].streams = false;
@@ -324,11 +328,13 @@ static void tend(struct lead *lead, uint64_t said, uint64_t now_ms)
         far |= (uint8_t)(said & HF_SAID_NEAR(k) ? 0 : lead->replicas & 1U << k);
     if (lead->facts[LOGS] && !lead->facts[WAITING])
         hf_mariadb_repair_logs(lead->request);
-    bool may_wait = __builtin_popcount(lead->copy->awaited & far) > lead->copy->slack;
+    bool may_wait = __builtin_popcount(lead->copy->awaited & far) > lead->copy->slack ||
+                    (!(said & HF_SAID_DEFIED) && lead->moved_ms != now_ms);
     if (now_ms < lead->purge_ms || !lead->facts[LOGS] || may_wait)
         return;
     lead->purge_ms = now_ms + PURGE_MS;
     uint64_t bytes = hf_mariadb_purge(lead->request, far);
+    hf_lead_discount(lead, now_ms);
     for (unsigned k = 0; k < HF_MEMBERS_MAX; k++)
         lead->reply.copies.of[k].kept = far >> k & 1 ? bytes : 0;
 }

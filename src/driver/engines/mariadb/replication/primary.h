@@ -87,6 +87,9 @@ static inline bool is_admitted(const struct lead *lead, unsigned k)
 /* Takes over what was measured under the previous commit rule. `before` may be NULL. */
 void hf_lead_resume(struct lead *lead, const struct lead *before);
 
+/* Call after other work that began then. If it was slow, the replicas get their full time again. */
+void hf_lead_discount(struct lead *lead, uint64_t began_ms);
+
 /* Reads how much the replica's node has acknowledged on its replication connection. */
 void hf_lead_measure_delivery(struct lead *lead, unsigned k, uint64_t now_ms);
 
