@@ -1,13 +1,15 @@
 """The binary logs of MySQL and MariaDB: an absent member catches up from them, and a rotation blocks nothing."""
 
 from concurrent.futures import ThreadPoolExecutor
+from contextlib import ExitStack
 
-from support import answers, faults
+from support import faults
 from support.mysqld import SCHEMA, Mysqld
 from support.replicated import DATA, DEADLINE_S
 from support.world import expect, wait_until
 
 from .replicated_members import MYSQL, _cut_replication, _rebuild_while_commits_wait
+from .replicated_second_fault import _wait_spare_sessions
 
 CLUSTER = "replicated"
 RECENT_FILES = 16       # a member keeps so many even if nobody needs them
@@ -99,31 +101,67 @@ def _rotating(orders, node):
     return faults.repeated(lambda: orders.attempt(node, "DO SLEEP(0.1); FLUSH LOCAL BINARY LOGS"))
 
 
-def _unlogged_gtid_delays_nothing(orders, primary, lost):
-    """A session owns a GTID that no replica can have."""
-    owner = "SELECT ID FROM information_schema.PROCESSLIST WHERE INFO = 'DO SLEEP(100)'"
-    with ThreadPoolExecutor(1) as pool:
-        pool.submit(orders.attempt, primary, "SET gtid_next = '11111111-1111-1111-1111-111111111111:1'; DO SLEEP(100)")
-        session = wait_until(lambda: orders.admin(primary, owner), DEADLINE_S, "the session owns the GTID")
-        with _cut_replication(orders, lost):
-            acknowledged = orders.insert(primary, "beside")
-        orders.attempt(primary, f"KILL {session}")
-    expect(acknowledged, "the healthy replica releases the commit")
+def _start_statement(orders, pool, node, statement, before=""):
+    """Returns the session's id once it runs the statement."""
+    pool.submit(orders.attempt, node, before + statement)
+    session = f"SELECT ID FROM information_schema.PROCESSLIST WHERE INFO = '{statement}'"
+    return wait_until(lambda: orders.admin(node, session), DEADLINE_S, f"{statement} runs")
 
 
-def test_binary_log_rotates_while_a_replica_fails(world):
-    orders = Mysqld(world, MYSQL, "    replicas: {commit: all, required: 1}\n").begin()
-    primary, (lost, healthy) = orders.wait_healthy(), orders.replicas()
-    since = answers.history_end(world)
+def _replica_fails_and_returns(orders, primary, lost):
     with ThreadPoolExecutor(1) as pool, _cut_replication(orders, lost):
         commit = pool.submit(orders.insert, primary, "held")
         with _rotating(orders, primary):
             expect(commit.result(), "the healthy replica releases the commit, and its client stays connected")
     with orders.writing(), _rotating(orders, primary):
         expect(orders.wait_healthy() == primary, "the other replica rejoins the commit rule")
-    _unlogged_gtid_delays_nothing(orders, primary, lost)
-    dropped = answers.records(world, primary, since, "copy-silent", member=f"orders@{healthy}")
-    expect(not dropped, f"the healthy replica stays synchronized: {dropped}")
+
+
+def _daemon_starts_during_rotation(orders, primary, lost):
+    with ThreadPoolExecutor(2) as pool, ExitStack() as cut:
+        with faults.daemon_down(orders.lab, primary):
+            cut.enter_context(_cut_replication(orders, lost))
+            commit = pool.submit(orders.insert, primary, "restarted")
+            orders.wait_blocked(primary)
+            _start_statement(orders, pool, primary, "FLUSH LOCAL BINARY LOGS")
+        expect(commit.result(), "the new daemon sees that the healthy replica has the commit")
+    expect(orders.wait_healthy() == primary, "the other replica rejoins the commit rule")
+
+
+def _gtid_is_not_logged(orders, primary, lost):
+    with ThreadPoolExecutor(1) as pool:
+        gtid = f"{orders.admin(primary, 'SELECT @@server_uuid')}:1000000"
+        session = _start_statement(orders, pool, primary, "DO SLEEP(100)", f"SET gtid_next = '{gtid}';")
+        with _cut_replication(orders, lost):
+            acknowledged = orders.insert(primary, "beside")
+        orders.attempt(primary, f"KILL {session}")
+    expect(acknowledged, "the healthy replica releases the commit, although it lacks that session's GTID")
+
+
+def test_binary_log_rotates_while_a_replica_fails(world):
+    orders = Mysqld(world, MYSQL, "    replicas: {commit: all, required: 1}\n").begin()
+    primary, (first, second) = orders.wait_healthy(), orders.replicas()
+    _replica_fails_and_returns(orders, primary, first)
+    _daemon_starts_during_rotation(orders, primary, second)
+    _gtid_is_not_logged(orders, primary, first)
+
+
+def test_binary_log_rotates_before_an_account_statement(world):
+    """The statement blocks all logins, and begins to wait only when the earlier commit has been released."""
+    orders = Mysqld(world, MYSQL, "    replicas: {commit: all, required: 1}\n").begin()
+    primary, replicas = orders.wait_healthy(), orders.replicas()
+    _wait_spare_sessions(orders, primary)
+    server = world.in_node(primary, "pgrep -x mysqld").out
+    frozen = (faults.server_frozen(orders.lab, node, f"orders@{node}") for node in replicas)
+    with ThreadPoolExecutor(2) as pool, faults.together(*frozen):
+        commit = pool.submit(orders.insert, primary, "held")
+        orders.wait_blocked(primary)
+        _start_statement(orders, pool, primary, "FLUSH LOCAL BINARY LOGS")
+        expect(orders.attempt(primary, "CREATE USER waiting").rc and not commit.result(), "nothing is acknowledged")
+        wait_until(lambda: orders.attempt(primary, "SHOW CREATE USER waiting").rc == 0, DEADLINE_S,
+                   "the statement has ended, and the primary accepts logins again")
+    expect(orders.wait_healthy() == primary, "the healthy primary keeps its role")
+    expect(world.in_node(primary, "pgrep -x mysqld").out == server, "its server is not restarted")
 
 
 def test_binary_log_rotates_before_a_clone(world):

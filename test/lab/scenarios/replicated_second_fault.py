@@ -68,13 +68,18 @@ def test_mysql_forgets_acknowledgements_of_a_removed_replica(world):
         expect(acknowledged.result(), "a commit that this replica has does succeed")
 
 
+def _wait_spare_sessions(orders, primary):
+    """The driver keeps two for each of the two acknowledgements."""
+    idle = "SELECT COUNT(*) FROM performance_schema.variables_by_thread WHERE variable_value = '31536000' AND " \
+           "variable_name = 'wait_timeout'"
+    wait_until(lambda: int(orders.admin(primary, idle)) >= 4, DEADLINE_S, "the spare sessions are open")
+
+
 def test_mysql_account_statement_waits(world):
     """It blocks all logins, including those that a change of the commit rule needs."""
     orders = Mysqld(world, MYSQL, "    replicas: {commit: all, required: 1, preferred: 2}\n").begin()
     primary, (first, second) = orders.wait_healthy(), orders.replicas()
-    idle = "SELECT COUNT(*) FROM performance_schema.variables_by_thread WHERE variable_value = '31536000' AND " \
-           "variable_name = 'wait_timeout'"
-    wait_until(lambda: int(orders.admin(primary, idle)) >= 2, DEADLINE_S, "the spare sessions are open")
+    _wait_spare_sessions(orders, primary)
     with orders.writing() as client, faults.server_frozen(orders.lab, first, f"orders@{first}"):
         with faults.server_frozen(orders.lab, second, f"orders@{second}"):
             done = orders.attempt(primary, "CREATE USER waiting")

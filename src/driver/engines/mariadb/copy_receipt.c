@@ -96,21 +96,16 @@ static bool is_at_end_of_log(MYSQL *source, const struct hf_replica *replica)
 }
 
 /* The position in the log is unavailable while a rotation waits for the commits, so GTIDs come
- * first. They cannot decide if a session has set gtid_next, because it may have logged nothing. */
-static bool has_everything(MYSQL *source, const struct hf_replica *replica)
+ * first. A replica can lack some that are not in the log, as after SET gtid_next or gtid_purged. */
+static bool has_everything(MYSQL *source, const struct hf_replica *replica, bool moved)
 {
-    static const char only_own[] = "SELECT REGEXP_REPLACE(@@global.gtid_owned, "
-                                   "CONCAT('^', @@server_uuid, '[0-9:#]*$'), '')";
     struct hf_strbuf HF_STRBUF_CLEANUP state;
-    struct hf_gtids logged = {0};
+    struct hf_gtids all = {0};
     struct hf_error error;
     hf_strbuf_init(&state);
-    if (!hf_mysql_fetch_state(source, &state, &error) || !state.length ||
-        !hf_gtids_add(&logged, state.data))
-        return false;
-    return hf_gtids_cover(&replica->received, &logged) ||
-           (!hf_mariadb_source_check(source, only_own, &error) &&
-            is_at_end_of_log(source, replica));
+    bool covers = hf_mysql_fetch_state(source, &state, &error) && state.length &&
+                  hf_gtids_add(&all, state.data) && hf_gtids_cover(&replica->received, &all);
+    return covers || (!moved && is_at_end_of_log(source, replica));
 }
 
 void hf_mariadb_acknowledge(struct hf_mariadb_receipt *receipt,
@@ -130,7 +125,7 @@ void hf_mariadb_acknowledge(struct hf_mariadb_receipt *receipt,
         repeat(request, replica);
         receipt->repeat_ms = hf_monotonic_ms() + CHECK_MS;
     }
-    if (waits && among_others && has_everything(source, replica))
+    if (waits && among_others && has_everything(source, replica, moved))
         (void)hold_briefly(request, source, "level", hf_ship_path("_%llu", rule).text);
     receipt->waited = waits && !moved;
     receipt->due_ms = waits || moved ? 0 : hf_monotonic_ms() + CHECK_MS;

@@ -6,7 +6,8 @@
 
 /* Starts zeroed. */
 struct hf_mysql_logins {
-    struct hf_mariadb spares[HF_MEMBERS_MAX];
+    /* A statement behind a rotation of the binary log needs a second release. */
+    struct hf_mariadb spares[2][HF_MEMBERS_MAX];
     uint64_t blocked; /* at the last check: 1 + the acknowledged commits; 0 = logins worked */
 };
 

@@ -25,6 +25,7 @@
 #include "driver/ship/ship.h"
 
 #define ASK_MS 2000u
+#define BRIEF_MS 40U /* for a statement whose answer a later poll can collect */
 #define STRANGER_MS 300u /* the sender of a copy that has come back ends in that time */
 #define FINDS_S 5u       /* after its start its copy has to find it first */
 #define FULL_BYTES (1U << 20)
@@ -299,7 +300,7 @@ static void judge_rule(struct lead *lead, uint64_t now_ms)
     if (clients > known)
         forget_proof(lead);
     else if (lead->needed && clients >= lead->needed && lead->looked && needs_commit(lead, now_ms))
-        prove(lead, now_ms + 40);
+        prove(lead, now_ms + BRIEF_MS);
 }
 
 static uint64_t judge_replicas(struct lead *lead, uint64_t now_ms)
@@ -374,6 +375,20 @@ static void check_schema(struct lead *lead)
         hf_cut(reply->text, sizeof(reply->text), "%s", lead->schema.advice);
 }
 
+/* The answer can wait behind commits, and the main session must keep polling meanwhile. */
+static void read_filters(struct lead *lead, uint64_t now_ms)
+{
+    struct hf_mariadb *session = &lead->status;
+    bool begins = session->state == HF_MARIADB_CLOSED;
+    if (begins && !hf_mariadb_do(session, lead->request, "DO 0", now_ms + ASK_MS))
+        return;
+    enum hf_answer answer = hf_mariadb_ask(session, hf_dialect_log_status(session->client),
+                                           hf_monotonic_ms() + (begins ? BRIEF_MS : 1));
+    lead->looked = answer == HF_ANSWER_YES;
+    if (answer != HF_ANSWER_NOT_YET)
+        hf_mariadb_close(session);
+}
+
 static void serve_replicas(struct lead *lead, uint64_t now_ms)
 {
     const uint64_t *facts = lead->facts;
@@ -382,7 +397,7 @@ static void serve_replicas(struct lead *lead, uint64_t now_ms)
     if (hf_dialect(lead->request)->donate(&lead->donor, lead->request, facts[BACKUP], blocked))
         forget_proof(lead);
     if (!lead->looked && (!facts[WAITING] || count_streaming(lead, false)))
-        lead->looked = ask(lead, "DO 0") && ask(lead, hf_dialect_log_status(lead->main.client));
+        read_filters(lead, now_ms);
     EACH_REPLICA(lead, k)
     {
         lead->reply.copies.of[k].streams = lead->of[k].streams;
@@ -489,8 +504,8 @@ void hf_mariadb_lead(const struct hf_driver_request *request, hf_driver_reply_fn
                         .began_ms = hf_monotonic_ms(),
                         .unacked_before = UINT64_MAX};
     uint64_t told_ms = 0;
-    lead.main.each = take_cell;
-    lead.main.user = &lead;
+    lead.main.each = lead.status.each = take_cell;
+    lead.main.user = lead.status.user = &lead;
     hf_lead_resume(&lead, hf_observer_continues() ? &before : NULL);
     for (bool heard = true; heard && !hf_renewal_is_due();) {
         uint64_t now_ms = hf_monotonic_ms();
@@ -512,6 +527,7 @@ void hf_mariadb_lead(const struct hf_driver_request *request, hf_driver_reply_fn
     hf_mariadb_close(&lead.main);
     hf_mariadb_close(&lead.probe);
     hf_mariadb_close(&lead.donor);
+    hf_mariadb_close(&lead.status);
     hf_mariadb_close(&lead.schema.connection);
     before = lead;
 }

@@ -47,7 +47,7 @@ struct replica {
 struct lead {
     const struct hf_driver_request *request;
     const struct hf_driver_copy *copy;
-    struct hf_mariadb main, probe, donor;
+    struct hf_mariadb main, probe, donor, status;
     struct hf_mariadb_schema schema;
     struct hf_driver_reply reply;
     struct hf_mariadb_upkeep account;
