@@ -1,7 +1,6 @@
 """The binary logs of MySQL and MariaDB: an absent member catches up from them, and a rotation blocks nothing."""
 
 from concurrent.futures import ThreadPoolExecutor
-from contextlib import ExitStack
 
 from support import faults
 from support.mysqld import SCHEMA, Mysqld
@@ -117,17 +116,6 @@ def _replica_fails_and_returns(orders, primary, lost):
         expect(orders.wait_healthy() == primary, "the other replica rejoins the commit rule")
 
 
-def _daemon_starts_during_rotation(orders, primary, lost):
-    with ThreadPoolExecutor(2) as pool, ExitStack() as cut:
-        with faults.daemon_down(orders.lab, primary):
-            cut.enter_context(_cut_replication(orders, lost))
-            commit = pool.submit(orders.insert, primary, "restarted")
-            orders.wait_blocked(primary)
-            _start_statement(orders, pool, primary, "FLUSH LOCAL BINARY LOGS")
-        expect(commit.result(), "the new daemon sees that the healthy replica has the commit")
-    expect(orders.wait_healthy() == primary, "the other replica rejoins the commit rule")
-
-
 def _gtid_is_not_logged(orders, primary, lost):
     with ThreadPoolExecutor(1) as pool:
         gtid = f"{orders.admin(primary, 'SELECT @@server_uuid')}:1000000"
@@ -142,8 +130,24 @@ def test_binary_log_rotates_while_a_replica_fails(world):
     orders = Mysqld(world, MYSQL, "    replicas: {commit: all, required: 1}\n").begin()
     primary, (first, second) = orders.wait_healthy(), orders.replicas()
     _replica_fails_and_returns(orders, primary, first)
-    _daemon_starts_during_rotation(orders, primary, second)
-    _gtid_is_not_logged(orders, primary, first)
+    _gtid_is_not_logged(orders, primary, second)
+
+
+def test_binary_log_rotates_before_a_daemon_starts(world):
+    """Several commit groups wait for both replicas, until one is taken offline."""
+    orders = Mysqld(world, MYSQL, "    replicas: {required: 2}\n").begin()
+    primary, (lost, _) = orders.wait_healthy(), orders.replicas()
+    commits = []
+    with ThreadPoolExecutor(5) as pool, faults.server_frozen(orders.lab, lost, f"orders@{lost}"):
+        for _ in range(4):
+            commits.append(pool.submit(orders.insert, primary, "held"))
+            wait_until(lambda: orders.admin(primary, "SELECT @@global.gtid_owned").count("#") >= len(commits),
+                       DEADLINE_S, "the commit is in the binary log")
+        _start_statement(orders, pool, primary, "FLUSH LOCAL BINARY LOGS")
+        world.in_node(primary, "systemctl restart holdfastd")
+        orders.cluster.wait_members(3)
+        orders.run("offline", f"orders@{lost}", "--yes", "--no-wait")
+        expect(all(one.result() for one in commits), "the new daemon sees that the other replica has the commits")
 
 
 def test_binary_log_rotates_before_an_account_statement(world):

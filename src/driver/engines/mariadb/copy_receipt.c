@@ -97,7 +97,7 @@ static bool is_at_end_of_log(MYSQL *source, const struct hf_replica *replica)
 
 /* The position in the log is unavailable while a rotation waits for the commits, so GTIDs come
  * first. A replica can lack some that are not in the log, as after SET gtid_next or gtid_purged. */
-static bool has_everything(MYSQL *source, const struct hf_replica *replica, bool moved)
+static bool has_everything(MYSQL *source, const struct hf_replica *replica, bool stands)
 {
     struct hf_strbuf HF_STRBUF_CLEANUP state;
     struct hf_gtids all = {0};
@@ -105,7 +105,7 @@ static bool has_everything(MYSQL *source, const struct hf_replica *replica, bool
     hf_strbuf_init(&state);
     bool covers = hf_mysql_fetch_state(source, &state, &error) && state.length &&
                   hf_gtids_add(&all, state.data) && hf_gtids_cover(&replica->received, &all);
-    return covers || (!moved && is_at_end_of_log(source, replica));
+    return covers || (stands && is_at_end_of_log(source, replica));
 }
 
 void hf_mariadb_acknowledge(struct hf_mariadb_receipt *receipt,
@@ -125,7 +125,7 @@ void hf_mariadb_acknowledge(struct hf_mariadb_receipt *receipt,
         repeat(request, replica);
         receipt->repeat_ms = hf_monotonic_ms() + CHECK_MS;
     }
-    if (waits && among_others && has_everything(source, replica, moved))
+    if (waits && among_others && has_everything(source, replica, receipt->waited))
         (void)hold_briefly(request, source, "level", hf_ship_path("_%llu", rule).text);
     receipt->waited = waits && !moved;
     receipt->due_ms = waits || moved ? 0 : hf_monotonic_ms() + CHECK_MS;

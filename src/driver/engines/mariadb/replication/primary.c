@@ -25,7 +25,7 @@
 #include "driver/ship/ship.h"
 
 #define ASK_MS 2000u
-#define BRIEF_MS 40U /* for a statement whose answer a later poll can collect */
+#define BRIEF_MS 40U     /* for a statement whose answer a later poll can collect */
 #define STRANGER_MS 300u /* the sender of a copy that has come back ends in that time */
 #define FINDS_S 5u       /* after its start its copy has to find it first */
 #define FULL_BYTES (1U << 20)
