@@ -7,6 +7,7 @@ What it does to a cluster is shown in the lab (test/lab/scenarios/drill.py).
 """
 
 import json
+import math
 import os
 import socketserver
 import subprocess
@@ -210,17 +211,48 @@ class SlowReplica(socketserver.StreamRequestHandler):
         self.wfile.write(json.dumps(reply).encode() + b"\n")
 
 
-class Refusals(unittest.TestCase):
-    def test_a_repeated_step_is_announced_and_timed_from_its_last_attempt(self):
-        with tempfile.TemporaryDirectory() as folder, \
-                socketserver.UnixStreamServer(f"{folder}/control.sock", SlowReplica) as daemon:
-            daemon.times = {}
-            threading.Thread(target=daemon.serve_forever, args=(0.05,), daemon=True).start()
-            _, out, err = drill("--live", "msgbox", "--confirm", "msgbox", "--json", socket_path=daemon.server_address)
+class DisconnectedReplica(socketserver.StreamRequestHandler):
+    """A daemon whose replica is disconnected in the first `server.outage` status replies."""
+
+    def handle(self):
+        verb = json.loads(self.rfile.readline())["verb"]
+        self.server.times.setdefault(verb, []).append(time.time())
+        state = "streaming" if len(self.server.times["status"]) > self.server.outage else "disconnected"
+        instance = {"name": "msgbox", "phase": "online", "owner": "db1", "engine": "sqlserver",
+                    "copy": {"safe_copies": 1, "wanted": 1},
+                    "members": [{"wanted": True, "state": "running"}, {"wanted": True, "state": state}]}
+        self.wfile.write(json.dumps({"ok": True, "data": {"instances": [instance]}}).encode() + b"\n")
+
+
+def drill_against(handler, outage=0):
+    """Returns the result of a drill, and the times of its requests by verb."""
+    with tempfile.TemporaryDirectory() as folder, \
+            socketserver.UnixStreamServer(f"{folder}/control.sock", handler) as daemon:
+        daemon.times, daemon.outage = {}, outage
+        threading.Thread(target=daemon.serve_forever, args=(0.05,), daemon=True).start()
+        try:
+            result = drill("--live", "msgbox", "--confirm", "msgbox", "--json", socket_path=daemon.server_address)
+        finally:
             daemon.shutdown()
+    return *result, daemon.times
+
+
+class Refusals(unittest.TestCase):
+    def test_a_replica_that_reconnects_does_not_prevent_the_drill(self):
+        code, _, err, times = drill_against(DisconnectedReplica, outage=4)
+        self.assertEqual(code, OK, err)
+        self.assertGreater(times["move"][0], times["status"][4])
+
+    def test_a_replica_that_stays_disconnected_prevents_the_drill(self):
+        code, _, err, times = drill_against(DisconnectedReplica, outage=math.inf)
+        self.assertEqual((code, list(times)), (REFUSED, ["status"]), err)
+        self.assertIn("not all replicas of msgbox are ready", err)
+
+    def test_a_repeated_step_is_announced_and_timed_from_its_last_attempt(self):
+        _, out, err, times = drill_against(SlowReplica)
         move, = (step for step in json.loads(out)["scenarios"] if step["name"] == "move")
         self.assertEqual((move["verdict"], err.count("no-replica-ready")), ("passed", 1))
-        last_refusal, step_end = daemon.times["move"][3], daemon.times["why"][0]
+        last_refusal, step_end = times["move"][3], times["why"][0]
         self.assertLessEqual(move["served_ms"], 1000 * (step_end - last_refusal))
 
 
