@@ -500,6 +500,8 @@ foreach engine : ['PostgresPasses', 'MariaDBPasses']
     args: [files('backup/test_passes.py'), holdfast.full_path(), holdfast_ship.full_path(), engine],
     suite: ['full'])
 endforeach
+test('upgrade_health', python, depends: holdfast, timeout: 120,
+  args: [files('backup/test_upgrade_health.py'), holdfast.full_path()])
 test('postgresql_restore', python, depends: [holdfast, holdfast_ship], timeout: 600,
   args: [files('postgresql/test_restore.py'), holdfast.full_path(), holdfast_ship.full_path(), '/usr/lib/postgresql/15/bin'])
 

@@ -11,6 +11,10 @@
 
 #define HF_NOT_YET (-1)
 
+/* How long a command that needs all replicas waits for one before it refuses. For example, a
+ * healthy MySQL replica reconnects with another login after it has become synchronized. */
+#define HF_RECONNECT_MS 6000U
+
 /* Returns an exit code, or HF_NOT_YET. It can describe the current state in `now`. */
 typedef int hf_status_check_fn(void *user, const json_t *status, struct hf_error *now);
 

@@ -73,19 +73,38 @@ static int ask_member(struct hf_backup_cluster *cluster, const char *name, const
 
 /* ---- Checks ---- */
 
+static const json_t *first_absent(const json_t *members)
+{
+    for (size_t k = 0; k < json_array_size(members); k++) {
+        if (!takes_part(json_array_get(members, k)))
+            return json_array_get(members, k);
+    }
+    return NULL;
+}
+
+/* `user` is the instance in an earlier status. */
+static int check_reconnected(void *user, const json_t *status, struct hf_error *progress)
+{
+    const json_t *members = json_object_get(hf_status_server(status, name_of(user)), "members");
+    (void)progress;
+    return members && !first_absent(members) ? HF_EXIT_OK : HF_NOT_YET;
+}
+
 static int check_health(const struct hf_backup_cluster *cluster, const char *name)
 {
-    const json_t *members = members_of(cluster, name);
-    for (size_t k = 0; k < json_array_size(members); k++) {
-        const json_t *member = json_array_get(members, k);
-        if (!takes_part(member))
-            return hf_backup_fail(cluster->verb,
-                                  "all members must be healthy, but %s is not %s; see `holdfast "
-                                  "why %s`",
-                                  name_of(member), is_online(member) ? "replicating" : "online",
-                                  name_of(member));
-    }
-    return HF_EXIT_OK;
+    const json_t *member = first_absent(members_of(cluster, name));
+    struct hf_error unused;
+    if (!member)
+        return HF_EXIT_OK;
+    int code = is_online(member)
+                   ? hf_status_poll(check_reconnected, hf_backup_status(cluster, name),
+                                    hf_monotonic_ms() + HF_RECONNECT_MS, &unused)
+                   : HF_EXIT_TIMED_OUT;
+    if (code != HF_EXIT_TIMED_OUT)
+        return code;
+    return hf_backup_fail(
+        cluster->verb, "all members must be healthy, but %s is not %s; see `holdfast why %s`",
+        name_of(member), is_online(member) ? "replicating" : "online", name_of(member));
 }
 
 int hf_rolling_check(struct hf_backup_cluster *cluster, json_t *plan)

@@ -15,9 +15,9 @@
 #include "cli/drill/client.h"
 #include "cli/drill/engine.h"
 #include "cli/drill/family.h"
+#include "cli/status_poll.h"
 
 enum { ROWS = 50, ROWS_WAIT_MS = 60000, COMMAND_MS = 180000, LOOK_MS = 50, NAME_MAX_ = 64 };
-enum { RECONNECT_MS = 6000 };
 
 struct live {
     const char *instance;
@@ -489,11 +489,9 @@ static int start_client(struct live *live, const struct hf_drill_login *login)
     return login->optional ? HF_EXIT_OK : HF_EXIT_REFUSED;
 }
 
-/* A healthy replica can be disconnected for a moment. For example, a MySQL replica reconnects with
- * another login after it has become synchronized. */
 static int look_until_redundant(struct live *live)
 {
-    uint64_t end_ms = hf_monotonic_ms() + RECONNECT_MS;
+    uint64_t end_ms = hf_monotonic_ms() + HF_RECONNECT_MS;
     int code;
     while ((code = look(live, live->home, sizeof(live->home))) == HF_EXIT_OK && !live->redundant &&
            hf_left_ms(end_ms) > 0)
