@@ -132,6 +132,8 @@
     X(CUT_OFF_PRIMARY_SERVES, 0, "a primary without its public network counts as available")       \
     X(UNRECORDED_LOSS_SERVES, 0, "an owner counts as serving until its loss is recorded")          \
     X(BROKEN_STAYS_RELEASED, 0, "commits wait although a drifted, released replica could confirm") \
+    X(OLDER_VOTER_STAYS, 0, "a replica with older data keeps its vote, and never starts")          \
+    X(ADOPTED_NEEDS_NOBODY, 0, "an adopted primary is available without its replicas")             \
     X(NON_VOTER_STALL_IGNORED, 0, "a stalled primary without a voter counts as available")         \
     X(NON_VOTER_EXCUSED, 0, "commits wait for a silent replica that could not take over")          \
     X(LOCKED_OUT_VOTER_OBJECTS, 0, "a voter that cannot log in keeps a stalled primary")           \

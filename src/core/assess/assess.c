@@ -321,13 +321,18 @@ bool hf_failover_is_due(const struct hf_assessment *a)
 
 /* ---- Commits that wait for replicas ---- */
 
+static bool primary_is_unheard(const struct hf_assessment *a)
+{
+    const struct hf_member_evidence *lead = &a->evidence.of[a->lead];
+    return !lead->said && !lead->measured && !is_new(a, a->lead);
+}
+
 /* A primary that has started among too few nodes reports nothing, and waits for every replica that
  * may have become synchronized. */
 static bool is_held(const struct hf_assessment *a, unsigned k)
 {
     bool unheard =
-        !a->evidence.of[a->lead].said && !a->evidence.of[a->lead].measured && !is_new(a, a->lead) &&
-        k != a->lead && state_of(a, k)->copy.role != HF_COPY_GROUP &&
+        primary_is_unheard(a) && k != a->lead && state_of(a, k)->copy.role != HF_COPY_GROUP &&
         hf_copy_wanted(a->state, a->leader) && hf_copy_may_be_awaited(a->state, a->members[k]);
     return (state_of(a, k)->copy.stand == HF_STAND_LEAVING || unheard) &&
            (!hf_state_has_majority(a->state) || (!unheard && a->evidence.unrecorded));
@@ -383,6 +388,18 @@ static enum hf_commits commits_by_replicas(const struct hf_assessment *a)
     return hf_rule_is_met(rule, (uint8_t)possible) ? HF_COMMITS_UNKNOWN : HF_COMMITS_STOPPED;
 }
 
+/* A primary that reports nothing, as while a restarted daemon adopts it, keeps waiting for a
+ * replica that has failed. */
+static bool commits_by_primary(const struct hf_assessment *a)
+{
+    unsigned responding = hf_assessed_as(a, HF_ACTIVITY_RESPONDS);
+    for (unsigned k = 0; k < a->count; k++)
+        responding &= ~((unsigned)hf_member_is_down(a->state, a->members[k]) << k);
+    return !a->evidence.paused && a->evidence.of[a->lead].seen &&
+           (!primary_is_unheard(a) || HF_PLANTED(ADOPTED_NEEDS_NOBODY) ||
+            hf_rule_is_met(hf_rule_for_commits(a->state, a->leader), (uint8_t)responding));
+}
+
 /* If a failover can end a stall, no replica is to blame. */
 static enum hf_blocker find_blocker(struct hf_assessment *a)
 {
@@ -424,8 +441,7 @@ struct hf_assessment hf_assess(const struct hf_state *state, uint16_t i,
     else if (a.blocker != HF_BLOCKER_NONE)
         a.commits =
             evidence->unheard || evidence->may_serve ? HF_COMMITS_UNKNOWN : HF_COMMITS_STOPPED;
-    else if ((!evidence->paused && evidence->of[a.lead].seen) ||
-             commits_by_replicas(&a) == HF_COMMITS_FLOW)
+    else if (commits_by_primary(&a) || commits_by_replicas(&a) == HF_COMMITS_FLOW)
         a.commits = HF_COMMITS_FLOW;
     return a;
 }

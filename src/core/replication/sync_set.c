@@ -91,6 +91,11 @@ static bool has_failed(const struct set *set, unsigned k)
            (set->said && yields_to_others(set, k));
 }
 
+static bool has_older_data(const struct set *set, unsigned k)
+{
+    return set->g->replicated && member(set, k)->stamp.refused;
+}
+
 static enum hf_reason_code failure_of(const struct set *set, unsigned k)
 {
     return cannot_replay(set, k) ? HF_REASON_COPY_NO_REPLAY : HF_REASON_COPY_SILENT;
@@ -109,7 +114,7 @@ static enum hf_reason_code doubt(const struct set *set, unsigned k)
         return HF_REASON_COPY_DEFIED;
     if (!may_vote(set, k))
         return HF_REASON_COPY_SPARE;
-    if (set->g->replicated && member(set, k)->stamp.refused)
+    if (has_older_data(set, k))
         return HF_REASON_COPY_SILENT;
     if (cannot_replay(set, k) && !hf_sync_completes_release(set, k))
         return HF_REASON_COPY_NO_REPLAY;
@@ -397,7 +402,9 @@ static bool decide_synchronized(const struct set *set, unsigned k)
     if (code != HF_REASON_NONE)
         return move(set, k, HF_STAND_RELEASED, code);
     code = why_leave(set, k);
-    if (code == HF_REASON_NONE && !may_release)
+    /* A voter cannot start on older data, so it must leave even if too few others work. */
+    bool stranded = set->said && has_older_data(set, k) && !HF_PLANTED(OLDER_VOTER_STAYS);
+    if (code == HF_REASON_NONE && (!may_release || stranded))
         code = doubt(set, k);
     if (code != HF_REASON_NONE)
         return move(set, k, HF_STAND_LEAVING, code);
