@@ -82,26 +82,34 @@ static const json_t *first_absent(const json_t *members)
     return NULL;
 }
 
-/* `user` is the instance in an earlier status. */
+struct health {
+    struct hf_backup_cluster *cluster;
+    const char *name;
+};
+
+/* Waits only for a member that is online, because it may be reconnecting. */
 static int check_reconnected(void *user, const json_t *status, struct hf_error *progress)
 {
-    const json_t *members = json_object_get(hf_status_server(status, name_of(user)), "members");
+    const struct health *health = user;
     (void)progress;
-    return members && !first_absent(members) ? HF_EXIT_OK : HF_NOT_YET;
+    json_decref(health->cluster->status);
+    health->cluster->status = json_incref((json_t *)status);
+    return is_online(first_absent(members_of(health->cluster, health->name))) ? HF_NOT_YET
+                                                                              : HF_EXIT_OK;
 }
 
-static int check_health(const struct hf_backup_cluster *cluster, const char *name)
+/* Replaces the cluster's status with a current one. */
+static int check_health(struct hf_backup_cluster *cluster, const char *name)
 {
-    const json_t *member = first_absent(members_of(cluster, name));
+    struct health health = {cluster, name};
     struct hf_error unused;
+    int code =
+        hf_status_poll(check_reconnected, &health, hf_monotonic_ms() + HF_RECONNECT_MS, &unused);
+    if (code != HF_EXIT_OK && code != HF_EXIT_TIMED_OUT)
+        return code;
+    const json_t *member = first_absent(members_of(cluster, name));
     if (!member)
         return HF_EXIT_OK;
-    int code = is_online(member)
-                   ? hf_status_poll(check_reconnected, hf_backup_status(cluster, name),
-                                    hf_monotonic_ms() + HF_RECONNECT_MS, &unused)
-                   : HF_EXIT_TIMED_OUT;
-    if (code != HF_EXIT_TIMED_OUT)
-        return code;
     return hf_backup_fail(
         cluster->verb, "all members must be healthy, but %s is not %s; see `holdfast why %s`",
         name_of(member), is_online(member) ? "replicating" : "online", name_of(member));
@@ -110,13 +118,13 @@ static int check_health(const struct hf_backup_cluster *cluster, const char *nam
 int hf_rolling_check(struct hf_backup_cluster *cluster, json_t *plan)
 {
     const char *name = hf_json_text(plan, "name");
-    const json_t *members = members_of(cluster, name);
     json_t *request = json_object_get(plan, "request");
     const char *series = hf_json_text(request, "series");
     json_t *outdated = json_array();
     (void)json_object_update_new(plan,
                                  json_pack("{s:b, s:o}", "checked", true, "outdated", outdated));
     int code = check_health(cluster, name);
+    const json_t *members = members_of(cluster, name);
     for (size_t k = 0; code == HF_EXIT_OK && k < json_array_size(members); k++) {
         const json_t *member = json_array_get(members, k);
         json_auto_t *output = json_object();
