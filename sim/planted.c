@@ -225,6 +225,8 @@ static const struct directed {
     {HF_PLANT_SWITCHOVER_TO_SKIPPED, sim_replicated_stories},
     {HF_PLANT_SHUTDOWN_TRUSTED, sim_replicated_stories},
     {HF_PLANT_REPAIR_BLOCKS_COMMITS, sim_replicated_stories},
+    {HF_PLANT_OLDER_VOTER_STAYS, sim_replicated_stories},
+    {HF_PLANT_OLDER_SUBSTITUTES, sim_replicated_stories},
     {HF_PLANT_REPAIRS_TOGETHER, sim_replicated_stories},
     {HF_PLANT_REPAIR_REPEATS, sim_replicated_stories},
     {HF_PLANT_REPAIR_NEVER_BEGINS, sim_replicated_stories},

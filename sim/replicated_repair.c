@@ -192,6 +192,31 @@ static void only_source_is_lost(struct sim_world *world, unsigned variant)
     expect_rebuilt(world, 1);
 }
 
+/* Member 3 is cut off before member 2 has lost its vote, which is then `safe` or `released`. */
+static void older_voter_is_needed(struct sim_world *world, unsigned variant)
+{
+    sim_replicated_restore(world, 2, true);
+    pass(world, variant % 2 ? 900 : 0);
+    world->family->member[3].cut = true;
+    pass(world, 10000);
+    sim_power_on(world, 1);
+    expect(world, serves_after(world, 45000) == 1, "the primary stays");
+    world->family->member[3].cut = false;
+}
+
+/* The drained replica still acknowledges, so it must stay until the other one has started. */
+static void older_voter_leaves(struct sim_world *world, unsigned variant)
+{
+    drift(world, 1U << 3, variant);
+    pass(world, variant % 2 ? 1500 : 4500); /* the drift is noticed just before the node's loss */
+    sim_replicated_restore(world, 2, true);
+    pass(world, 8000);
+    (void)sim_ask(world, 0, HF_VERB_DRAIN, HF_INSTANCE_NONE, 2, NULL);
+    sim_power_on(world, 1);
+    expect_no_pause(world, 30000);
+    expect(world, member(world, 2)->phase == HF_ONLINE, "the restored replica starts");
+}
+
 bool sim_repair_story(struct sim_world *world, char *const *words, unsigned count)
 {
     if (count != 2 || strcmp(words[0], "drift") != 0 || !world->family)
@@ -225,5 +250,7 @@ const struct sim_story sim_repair_stories[] = {
     {"repair: the disk fills", space_is_lost, {QUORUM}},
     {"repair: the primary fails meanwhile", primary_fails, {QUORUM}},
     {"repair: the only primary is lost meanwhile", only_source_is_lost, {DUO}},
+    {"repair: commits need a voter with older data", older_voter_is_needed, {QUORUM}},
+    {"repair: a voter with older data leaves", older_voter_leaves, {QUORUM}},
     {0},
 };

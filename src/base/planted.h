@@ -133,6 +133,7 @@
     X(UNRECORDED_LOSS_SERVES, 0, "an owner counts as serving until its loss is recorded")          \
     X(BROKEN_STAYS_RELEASED, 0, "commits wait although a drifted, released replica could confirm") \
     X(OLDER_VOTER_STAYS, 0, "a replica with older data keeps its vote, and never starts")          \
+    X(OLDER_SUBSTITUTES, 0, "a replica with older data replaces a drained one that works")         \
     X(ADOPTED_NEEDS_NOBODY, 0, "an adopted primary is available without its replicas")             \
     X(NON_VOTER_STALL_IGNORED, 0, "a stalled primary without a voter counts as available")         \
     X(NON_VOTER_EXCUSED, 0, "commits wait for a silent replica that could not take over")          \

@@ -160,8 +160,9 @@ uint16_t hf_copy_substitute_among(const struct hf_state *state, uint16_t i, uint
         bool outside = one->copy.stand == HF_STAND_OUT || one->copy.stand == HF_STAND_LEAVING;
         bool counts =
             one->copy.role == HF_COPY_KEPT || (one->copy.role == HF_COPY_FOLLOWS && one->wanted);
-        unsigned rank =
-            1U + (one->wanted && node->up && !node->drained) + (one->phase == HF_ONLINE);
+        bool may_start = one->wanted && node->up && !node->drained &&
+                         (!one->stamp.refused || HF_PLANTED(OLDER_SUBSTITUTES));
+        unsigned rank = 1U + may_start + (one->phase == HF_ONLINE);
         rank = 4 * rank + 2U * hf_copy_may_vote(state, members[k]) + (remote >> k & 1);
         if (set >> k & 1 && outside && counts && hf_copy_may_be_awaited(state, members[k]) &&
             rank > best_rank) {

@@ -96,6 +96,12 @@ static bool has_older_data(const struct set *set, unsigned k)
     return set->g->replicated && member(set, k)->stamp.refused;
 }
 
+/* A voter cannot start on older data, so it must leave even if too few others work. */
+static bool is_stranded(const struct set *set, unsigned k)
+{
+    return set->said && has_older_data(set, k) && !HF_PLANTED(OLDER_VOTER_STAYS);
+}
+
 static enum hf_reason_code failure_of(const struct set *set, unsigned k)
 {
     return cannot_replay(set, k) ? HF_REASON_COPY_NO_REPLAY : HF_REASON_COPY_SILENT;
@@ -402,9 +408,7 @@ static bool decide_synchronized(const struct set *set, unsigned k)
     if (code != HF_REASON_NONE)
         return move(set, k, HF_STAND_RELEASED, code);
     code = why_leave(set, k);
-    /* A voter cannot start on older data, so it must leave even if too few others work. */
-    bool stranded = set->said && has_older_data(set, k) && !HF_PLANTED(OLDER_VOTER_STAYS);
-    if (code == HF_REASON_NONE && (!may_release || stranded))
+    if (code == HF_REASON_NONE && (!may_release || is_stranded(set, k)))
         code = doubt(set, k);
     if (code != HF_REASON_NONE)
         return move(set, k, HF_STAND_LEAVING, code);
@@ -459,7 +463,7 @@ static bool decide_released(const struct set *set, unsigned k)
     /* Silent voters will not complete the release, and this replica can still acknowledge. */
     bool broken = cannot_replay(set, k) && set->blame->lasting & ~set->blame->spared &&
                   !HF_PLANTED(BROKEN_STAYS_RELEASED);
-    if (!broken && !should_join(set, k))
+    if (!broken && !is_stranded(set, k) && !should_join(set, k))
         return false;
     if (broken || doubt(set, k) != HF_REASON_NONE)
         return blocked && hf_replication_is_durable(set->g) &&
