@@ -328,6 +328,9 @@ static void a_rebuild_is_advised_only_for_replicas(void **unused)
     (void)unused;
     become_healthy();
     strand(DB2);
+    /* The primary has not reported, and commits may still wait for the replica. */
+    assert_null(strstr(advice("copy-down", "hint"), "holdfast rebuild"));
+    state->instances[slot(DB2)].copy.stand = HF_STAND_OUT;
     assert_non_null(strstr(advice("copy-down", "hint"), "holdfast rebuild orders@db2"));
     strand(DB1);
     assert_null(strstr(advice("stranded", "hint"), "holdfast rebuild"));
