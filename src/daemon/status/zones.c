@@ -10,10 +10,15 @@
 #include "daemon/words/group.h"
 #include "daemon/words/json.h"
 
+/* Until its release has completed, a local voter may be the only replica with a commit. */
 static bool reaches_other_site(const struct hf_state *state, uint16_t primary)
 {
-    return !hf_rule_is_met(hf_rule_for_commits(state, primary),
-                           (uint8_t)~hf_zones_remote(state, primary));
+    uint16_t members[HF_MEMBERS_MAX];
+    struct hf_commit_rule rule = hf_rule_for_commits(state, primary);
+    for (unsigned k = 1, count = hf_copy_members(state, primary, members); k < count; k++)
+        rule.members |=
+            (uint8_t)((state->instances[members[k]].copy.stand == HF_STAND_RELEASED) << k);
+    return !hf_rule_is_met(rule, (uint8_t)~hf_zones_remote(state, primary));
 }
 
 json_t *hf_zones_rule_json(const struct hf_state *state, uint16_t i)

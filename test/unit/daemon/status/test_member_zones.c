@@ -46,6 +46,19 @@ static void a_local_replica_is_not_missed(void **unused)
     assert_int_equal(hf_patch_unsettled(state, 7), HF_INSTANCE_NONE);
 }
 
+static void a_local_voter_counts_until_it_has_left(void **unused)
+{
+    (void)unused;
+    use_sites("aab", HF_CROSS_SITE_PREFERRED);
+    state->instances[ORDERS].copy.slack = 1;
+    state->instances[slot(DB2)].copy.stand = HF_STAND_RELEASED;
+    assert_false(hf_json_bool(rule(), "reaches_other_site"));
+    assert_true(warns("commits-one-site"));
+    state->instances[ORDERS].copy.slack = 0;
+    leave_rule(DB2);
+    assert_true(hf_json_bool(rule(), "reaches_other_site"));
+}
+
 static void a_fallback_gives_one_warning(void **unused)
 {
     (void)unused;
@@ -119,6 +132,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         TEST(the_rule_names_the_sites),
         TEST(a_local_replica_is_not_missed),
+        TEST(a_local_voter_counts_until_it_has_left),
         TEST(a_fallback_gives_one_warning),
         TEST(an_unlabelled_primary_is_reported),
         TEST(the_last_remote_replica_blocks_commits),
