@@ -17,7 +17,8 @@ def _is_settled(orders):
     members = orders.members().values()
     return (all(one["phase"] == "online" for one in members) and
             sum(bool(one["copy"]["streams"]) for one in members if one["role"] != "primary") == 4 and
-            sum(bool(one["synchronized"]) for one in members) >= 2)
+            sum(bool(one["synchronized"]) for one in members) >= 2 and
+            any((one["copy"]["rule"] or {}).get("reaches_other_site") for one in members))
 
 
 def _begin(world, server, rule):
