@@ -226,6 +226,7 @@ unit_tests = {
   'validate/test_validate_engine': [validate],
   'validate/test_validate_facts': [validate],
   'validate/test_validate_replicated': [validate],
+  'validate/test_validate_timeouts': [validate],
   'validate/test_validate_volumes': [validate],
 }
 helpers = {

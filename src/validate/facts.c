@@ -23,7 +23,8 @@ static void put_peers(json_t *facts, const struct hf_facts_source *source,
                       const struct hf_spec *spec)
 {
     json_t *interfaces = hf_facts_interfaces(source);
-    put(facts, "peers", hf_facts_peers(source, spec, interfaces));
+    if (interfaces)
+        put(facts, "peers", hf_facts_peers(source, spec, interfaces));
     json_decref(interfaces);
 }
 
@@ -31,7 +32,8 @@ static void put_virtual(json_t *facts, const struct hf_facts_source *source,
                         const struct hf_spec *spec)
 {
     json_t *interfaces = hf_facts_interfaces(source);
-    put(facts, "virtual", hf_facts_virtual(source, spec, interfaces));
+    if (interfaces)
+        put(facts, "virtual", hf_facts_virtual(source, spec, interfaces));
     json_decref(interfaces);
 }
 

@@ -70,15 +70,16 @@ static json_t *facts_of(const json_t *rules)
     return json_dumpb(facts, NULL, 0, JSON_COMPACT) <= RULES_BYTES_MAX ? json_incref(facts) : NULL;
 }
 
-static bool read_iptables(const struct hf_facts_source *source, const char *program,
-                          const char *family, json_t *rules)
+/* Returns the result of hf_facts_run(). */
+static int read_iptables(const struct hf_facts_source *source, const char *program,
+                         const char *family, json_t *rules)
 {
     struct hf_strbuf HF_STRBUF_CLEANUP out;
     hf_strbuf_init(&out);
-    if (hf_facts_run(source, HF_ARGV(program), &out) != 0)
-        return false;
-    hf_firewall_read_iptables(rules, family, out.data);
-    return true;
+    int status = hf_facts_run(source, HF_ARGV(program), &out);
+    if (status == 0)
+        hf_firewall_read_iptables(rules, family, out.data);
+    return status;
 }
 
 static bool nftables_is_loaded(const struct hf_facts_source *source)
@@ -99,8 +100,9 @@ static bool read_nftables(const struct hf_facts_source *source, json_t *rules)
         return true;
     if (!listed && (status != -ENOENT || hf_facts_exists(source, "/run/firewalld")))
         return false;
-    (void)read_iptables(source, "iptables-nft-save", "ip", rules);
-    (void)read_iptables(source, "ip6tables-nft-save", "ip6", rules);
+    if (hf_facts_no_answer(read_iptables(source, "iptables-nft-save", "ip", rules)) ||
+        hf_facts_no_answer(read_iptables(source, "ip6tables-nft-save", "ip6", rules)))
+        return false;
     return listed || json_object_size(json_object_get(rules, "inputs")) ||
            !nftables_is_loaded(source);
 }
@@ -115,7 +117,7 @@ json_t *hf_facts_firewall(const struct hf_facts_source *source)
     json_auto_t *rules = hf_firewall_new();
     for (size_t i = 0; i < 2; i++)
         if (hf_facts_line(source, legacy[i][0], line, sizeof(line)) &&
-            !read_iptables(source, legacy[i][1], legacy[i][2], rules))
+            read_iptables(source, legacy[i][1], legacy[i][2], rules) != 0)
             return NULL;
     return read_nftables(source, rules) ? facts_of(rules) : NULL;
 }

@@ -39,6 +39,9 @@ unsigned hf_facts_words(char *line, char *words[], unsigned max);
 int hf_facts_run(const struct hf_facts_source *source, const char *const argv[],
                  struct hf_strbuf *out);
 
+/* Whether this result of hf_facts_run() is from a program that exists but did not finish. */
+bool hf_facts_no_answer(int status);
+
 /* Runs programs side by side, each with an answer; status[k] as hf_facts_run returns it. */
 void hf_facts_run_all(const struct hf_facts_source *source, const char *const (*argv)[16],
                       unsigned count, struct hf_strbuf *out, int *status);

@@ -219,7 +219,7 @@ static json_t *run_pings(const struct hf_facts_source *source, struct pings *pin
                      pings->status);
     for (unsigned k = 0; k < pings->count; k++) {
         /* 0: all came back, 1: some did not; anything else is no answer about the network. */
-        can &= pings->of[k].one_hop || pings->status[k] == 0 || pings->status[k] == 1;
+        can &= pings->status[k] >= 0 && (pings->of[k].one_hop || pings->status[k] <= 1);
         if (pings->of[k].one_hop)
             note_router(json_array_get(list, json_array_size(list) - 1), &pings->of[k],
                         pings->out[k].data);

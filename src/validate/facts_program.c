@@ -66,6 +66,11 @@ int hf_facts_run(const struct hf_facts_source *source, const char *const argv[],
     return r < 0 ? r : finish(&child, deadline(source), out);
 }
 
+bool hf_facts_no_answer(int status)
+{
+    return status < 0 && status != -ENOENT;
+}
+
 /* At most so many at once, so that a large cluster does not flood its own networks. */
 #define AT_ONCE 16u
 

@@ -14,21 +14,22 @@ static bool is_installed(const struct hf_facts_source *source)
 
 #define REACH_MS 2000
 
-/* By the name that corosync-qdevice looks for. */
-static bool has_certificate(const struct hf_facts_source *source)
+/* By the name that corosync-qdevice looks for. JSON null means that certutil gave no answer. */
+static json_t *has_certificate(const struct hf_facts_source *source)
 {
     static const char *const argv[] = {
         "certutil", "-L", "-d", "/etc/corosync/qdevice/net/nssdb", "-n", "Cluster Cert", NULL};
     struct hf_strbuf HF_STRBUF_CLEANUP out;
     hf_strbuf_init(&out);
-    return hf_facts_run(source, argv, &out) == 0;
+    int status = hf_facts_run(source, argv, &out);
+    return hf_facts_no_answer(status) ? json_null() : json_boolean(status == 0);
 }
 
 json_t *hf_facts_witness(const struct hf_facts_source *source, const struct hf_spec *spec)
 {
     bool installed = is_installed(source);
-    json_t *facts = json_pack("{s:b, s:b}", "installed", installed, "certificate",
-                              installed && has_certificate(source));
+    json_t *facts = json_pack("{s:b, s:o}", "installed", installed, "certificate",
+                              installed ? has_certificate(source) : json_false());
     const char *host = spec ? spec->cluster.witness_host : "";
     unsigned port =
         spec && spec->cluster.witness_port ? spec->cluster.witness_port : HF_WITNESS_PORT;

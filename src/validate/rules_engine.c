@@ -300,12 +300,19 @@ static void one_data(struct hf_run *run, const struct hf_instance_spec *instance
     json_int_t major = major_of(run, instance);
     if (!major)
         major = hf_fact_number(installed(run, facts, instance), "major", 0);
-    const char *tool = hf_engine(instance->engine.type)->advice.upgrade;
+    const struct hf_engine *engine = hf_engine(instance->engine.type);
+    const json_t *program = installed(run, facts, instance);
+    const char *server = hf_fact_text(program, "version");
+    if (has && program && !server[0] &&
+        (!major || (engine->series && strtoll(has, NULL, 10) == major))) {
+        hf_saw(run, HF_RESULT_NOT_RUN, hf_node_name(run, n),
+               "the server of instance %s did not report its version", instance->name);
+        return;
+    }
+    const char *tool = engine->advice.upgrade;
     if (has && tool && strtoll(has, NULL, 10) != major)
         hf_advise(run, "Set engine.version to the version of the data, or upgrade the data (%s).",
                   tool);
-    const struct hf_engine *engine = hf_engine(instance->engine.type);
-    const char *server = hf_fact_text(installed(run, facts, instance), "version");
     if (has && engine->series && server[0] && strtoll(has, NULL, 10) == major &&
         release_of(engine, has) != release_of(engine, server)) {
         hf_saw(run,

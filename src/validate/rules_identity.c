@@ -3,13 +3,10 @@
 
 #include "validate/rules.h"
 
-/* A file may name somebody for whom no node has asked the directory yet. */
-static bool may_be_in_directory(const json_t *facts, const char *user)
+static bool uses_directory(const json_t *facts)
 {
     const char *places = hf_fact_text(facts, "nsswitch.passwd");
     size_t length = 0;
-    if (!hf_fact(facts, "asked_users") || hf_fact_has(facts, "asked_users", user))
-        return false;
     for (; *places; places += length + strspn(places + length, " ")) {
         length = strcspn(places, " ");
         bool local = (length == 5 && !strncmp(places, "files", length)) ||
@@ -21,6 +18,14 @@ static bool may_be_in_directory(const json_t *facts, const char *user)
     return false;
 }
 
+/* A file may name somebody for whom no node has asked the directory yet. */
+static bool may_be_in_directory(const json_t *facts, const char *user)
+{
+    return hf_fact(facts, "asked_users") && !hf_fact_has(facts, "asked_users", user) &&
+           uses_directory(facts);
+}
+
+/* A lookup that times out is a failure, because the server needs the same lookup to start. */
 static void one_user(struct hf_run *run, const struct hf_instance_spec *instance, unsigned n,
                      const json_t *facts)
 {
@@ -30,6 +35,10 @@ static void one_user(struct hf_run *run, const struct hf_instance_spec *instance
         hf_saw(run, HF_RESULT_NOT_RUN, hf_node_name(run, n),
                "the user %s of instance %s is not a local user, and the directory service was not "
                "queried",
+               user, instance->name);
+    else if (!there && uses_directory(facts))
+        hf_saw(run, HF_RESULT_FAIL, hf_node_name(run, n),
+               "the user %s of instance %s does not exist, or the directory service did not answer",
                user, instance->name);
     else
         hf_saw(run, there ? HF_RESULT_PASS : HF_RESULT_FAIL, hf_node_name(run, n),

@@ -57,7 +57,12 @@ void hf_rule_witness_service(struct hf_run *run)
 
 static void one_certificate(struct hf_run *run, unsigned n, const json_t *facts)
 {
-    bool here = json_is_true(hf_fact(facts, "witness.certificate"));
+    const json_t *certificate = json_object_get(hf_fact(facts, "witness"), "certificate");
+    if (!json_is_boolean(certificate)) {
+        hf_saw(run, HF_RESULT_NOT_RUN, hf_node_name(run, n), "certutil did not answer in time");
+        return;
+    }
+    bool here = json_is_true(certificate);
     hf_saw(run, here ? HF_RESULT_PASS : HF_RESULT_FAIL, hf_node_name(run, n),
            "this node has %s for the witness host", here ? "a certificate" : "no certificate");
 }

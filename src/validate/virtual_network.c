@@ -112,8 +112,9 @@ static void check_address(struct hf_run *run, const struct hf_instance_spec *ins
         unsigned n = (unsigned)__builtin_ctzll(nodes);
         const json_t *facts = run->in->facts[n];
         bool known = hf_fact(facts, "interfaces") &&
-                     (!hf_spec_address_agent(instance, ip) ||
-                      hf_fact(hf_fact_find(facts, "virtual", "address", ip), "agent"));
+                     (hf_spec_address_agent(instance, ip)
+                          ? hf_fact(hf_fact_find(facts, "virtual", "address", ip), "agent")
+                          : hf_fact(facts, "peers"));
         hf_saw(run, known ? HF_RESULT_PASS : HF_RESULT_NOT_RUN, hf_node_name(run, n),
                "address %s of instance %s %s this node", ip, instance->name,
                known ? "can move to" : "could not be checked on");
