@@ -32,7 +32,7 @@ static int run(void *user, const char *const argv[], struct hf_strbuf *out)
     for (size_t k = 0; argv[k]; k++)
         if (strcmp(argv[k], answer->argument) == 0)
             return answer->status;
-    for (size_t k = 0; k < sizeof(outputs) / sizeof(outputs[0]); k++)
+    for (size_t k = 0; argv[0] && k < sizeof(outputs) / sizeof(outputs[0]); k++)
         if (strcmp(argv[0], outputs[k][0]) == 0) {
             hf_strbuf_add(out, outputs[k][1]);
             return 0;
