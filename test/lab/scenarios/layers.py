@@ -168,7 +168,7 @@ def test_volume_group_changes_online(world):
         world.shell(owner, "dmsetup table vg--lvm-pvmove0")     # The start did not wait for the copy.
         _throttle_pvmove(world, 50)
         world.restore()
-        wait_until(lambda: "pvmove" not in world.shell(owner, "cat /sys/block/*/dm/name"), SOON_S,
+        wait_until(lambda: "pvmove" not in world.shell(owner, "dmsetup ls"), SOON_S,
                    "the new owner finishes the pvmove")
         world.shell(owner, "e2fsck -fn /dev/vg-lvm/backup; lvremove -y vg-lvm/backup; vgreduce vg-lvm $LUN3")
         wait_until(lambda: not world.is_reserved(owner, SPARE_LUN), SOON_S, "the removed LUN is released")
