@@ -16,6 +16,8 @@ from support.systemd_world import package
 from support.world import expect
 
 CLUSTER = "released-systemd"
+# `create` gives the nodes 15 s to try the bucket with rclone, which is too short beside a second lab.
+ALONE = ("systemd_ansible_production",)
 PLAY_S = 1200
 TOKEN = re.compile(r"hf1-\w+-\w+-")
 
