@@ -91,6 +91,28 @@ static void snapshot(struct sim_world *world, const struct run *run)
         sim_violation(world, "I11: a snapshot was taken for a death");
 }
 
+/* After a pause, the daemon runs before its key watch. If it reported a lost path then, an instance
+ * whose file system is frozen would fail over. Each pause begins 50 ms later in the watch's cycle.
+ */
+static void wake_before_key_watch(struct sim_world *world, const struct run *run)
+{
+    const struct hf_local *local = &world->node[run->owner].core->local[0];
+    for (uint64_t after_ms = 0; after_ms < 700 && !world->violation[0]; after_ms += 50) {
+        uint64_t until = world->now + SIM_S;
+        for (uint64_t seen_ms = local->key_ok_ms;
+             local->key_ok_ms == seen_ms && world->now < until;)
+            sim_run(world, world->now + SIM_MS);
+        sim_run(world, world->now + after_ms * SIM_MS);
+        sim_freeze(world, run->owner);
+        sim_run(world, world->now + run->machine->pause_ms * SIM_MS);
+        sim_thaw(world, run->owner);
+        sim_step(world, run->owner, &(struct hf_event){.type = HF_EVENT_TICK});
+        if (local->no_path)
+            sim_violation(world, "I11: a pause was reported as a lost path to the disk");
+        sim_run(world, world->now + BETWEEN_MS * SIM_MS);
+    }
+}
+
 static void die(struct sim_world *world, const struct run *run)
 {
     uint64_t begun = begun_early(world);
@@ -102,6 +124,30 @@ static void die(struct sim_world *world, const struct run *run)
     sim_ends_well(world);
 }
 
+/* The owner loses its path, and its daemon runs for only 110 ms in every 500 ms. */
+static bool late_owner_loses_its_path(struct sim_world *world)
+{
+    const struct run run = {&machines[0], 1, false};
+    if (!make(world, 1, &run))
+        sim_violation(world, "no cluster could be made");
+    const struct hf_local *local = &world->node[run.owner].core->local[0];
+    uint64_t cut_us = world->now;
+    sim_path_cut(world, run.owner, 30 * SIM_S);
+    while (!world->violation[0] && !local->no_path && world->now < cut_us + 10 * SIM_S) {
+        sim_freeze(world, run.owner);
+        sim_run(world, world->now + 390 * SIM_MS);
+        sim_thaw(world, run.owner);
+        sim_run(world, world->now + 110 * SIM_MS);
+    }
+    uint64_t took_ms = (world->now - cut_us) / SIM_MS;
+    if (took_ms < 2000 || took_ms > 4500)
+        sim_violation(world, "early: a late owner took %u ms to report its lost path",
+                      (unsigned)took_ms);
+    if (world->violation[0])
+        printf("%s\n", world->violation);
+    return !world->violation[0];
+}
+
 unsigned sim_pauses(struct sim_world *world)
 {
     unsigned bad = 0, runs = 0;
@@ -111,6 +157,8 @@ unsigned sim_pauses(struct sim_world *world)
             sim_violation(world, "no cluster could be made");
         for (unsigned p = 1; p <= PAUSES && run.machine->pause_ms && !world->violation[0]; p++)
             stand_still(world, &run, p);
+        if (run.machine->pause_ms)
+            wake_before_key_watch(world, &run);
         if (!world->violation[0] && run.machine->pause_ms)
             snapshot(world, &run);
         if (!world->violation[0])
@@ -119,6 +167,8 @@ unsigned sim_pauses(struct sim_world *world)
             printf("%s (%s), fenced by %s: %s\n", sim_node_name(world, run.owner),
                    run.machine->word, run.switched ? "a switch" : "the array", world->violation);
     }
-    printf("pauses: %u runs, %u violations\n", runs, bad);
+    if (!bad)
+        bad = !late_owner_loses_its_path(world);
+    printf("pauses: %u runs, %u violations\n", runs + 1, bad);
     return bad;
 }

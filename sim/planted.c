@@ -80,6 +80,8 @@ static const struct directed {
     {HF_PLANT_WATCHDOG_AS_STATED, sim_assumption_15_watchdog},
     {HF_PLANT_PAUSE_IS_DEATH, sim_pauses},
     {HF_PLANT_STALL_USES_PATIENCE, sim_pauses},
+    {HF_PLANT_PAUSE_IS_NO_PATH, sim_pauses},
+    {HF_PLANT_PAUSES_HIDE_NO_PATH, sim_pauses},
     {HF_PLANT_REST_IS_SILENCE, sim_rests},
     {HF_PLANT_LEAD_NOT_FOLLOWED, sim_rests},
     {HF_PLANT_LEAD_STALLS_ALONE, sim_rests},

@@ -184,6 +184,8 @@
     X(EARLY_NEVER_ENDS, 1000, "what was begun early goes on, whatever is decided")                 \
     X(SILENCE_IS_NO_PATH, 1000,                                                                    \
       "an owner whose heartbeat has ended is taken for one without its disk")                      \
+    X(PAUSE_IS_NO_PATH, 0, "a daemon reports its own pause as a disk that does not answer")        \
+    X(PAUSES_HIDE_NO_PATH, 0, "a daemon that is always late never reports its silent disk")        \
     X(HEIR_NOT_ASKED, 0, "an heir is not asked whether it has begun")                              \
     X(OTHER_DISK_IGNORED, 5000,                                                                    \
       "who is silent on one disk is switched off, although it writes to another")                  \

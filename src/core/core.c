@@ -118,6 +118,8 @@ static void notice_time(struct hf_core *core, const struct hf_event *event)
     uint64_t now = event->now_ms + core->behind_ms, gap = 0;
     if (core->due_ms != UINT64_MAX && now > core->due_ms + HF_TILT_GAP_MS)
         gap = now - core->due_ms;
+    if (core->due_ms != UINT64_MAX && now > core->due_ms + HF_LATE_MS)
+        core->late_ms = now;
     if (gap)
         wait_longer(core, gap);
     if (now < core->now_ms && !HF_PLANTED(CLOCK_BACK_PUTS_OFF)) {

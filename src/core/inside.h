@@ -14,6 +14,7 @@
 #include "core/parts.h"
 #include "core/tiebreak.h"
 
+#define HF_LATE_MS 100U      /* a wake-up this late can precede answers that are already due */
 #define HF_TILT_GAP_MS 2000u /* a wake-up this late means that the node stood still */
 
 enum hf_sync {
@@ -50,6 +51,7 @@ struct hf_core {
     uint64_t tilt_gap_ms; /* how long it stood still, or how far its clock went back */
     uint64_t behind_ms;   /* so far the clock of the events went back; our own goes on */
     uint64_t due_ms;      /* when the last step asked to be woken */
+    uint64_t late_ms;     /* when a step last came more than HF_LATE_MS after that */
 
     uint8_t sync; /* enum hf_sync */
     uint64_t hello_ms;

@@ -28,7 +28,8 @@
 /* A key watch that is silent so long has lost its disk: an array may take 10 s to change its
  * controller, and the node some more to log in again. */
 #define KEY_SILENCE_MS (HF_PLANTED(CONTROLLER_IS_LOSS) ? 10000u : 15000u)
-#define SLOW_TIMEOUTS 10u /* so many timeouts progress excuses an engine's silence */
+#define SLOW_TIMEOUTS 10u   /* so many timeouts progress excuses an engine's silence */
+#define KEY_ANSWER_MS 1000U /* a key watch that is running answers within this time */
 #define WRITE_HANGS_MS 5000u
 #define PAUSE_MS (HF_TILT_GAP_MS + 1u)
 #define NEVER 6u
@@ -150,6 +151,16 @@ static bool silent(struct hf_core *core, uint16_t i, uint8_t status, uint64_t at
     return true;
 }
 
+/* After a pause of the daemon, an answer may only be unread, so the key watch gets time to answer
+ * again. The delay is limited, because a daemon that is always late must still report a loss. */
+static uint64_t after_pause(const struct hf_core *core, uint64_t at)
+{
+    uint64_t wanted = core->late_ms + KEY_ANSWER_MS, limit = at + HF_TILT_GAP_MS + KEY_ANSWER_MS;
+    if (wanted <= at || HF_PLANTED(PAUSE_IS_NO_PATH))
+        return at;
+    return wanted < limit || HF_PLANTED(PAUSES_HIDE_NO_PATH) ? wanted : limit;
+}
+
 /* The disk does not answer. Whether that is the disk or this node's path to it only another node
  * can know: whoever is next in line acts on it when the disk answers there (early.c). */
 static void watch_path(struct hf_core *core, uint16_t i)
@@ -157,10 +168,15 @@ static void watch_path(struct hf_core *core, uint16_t i)
     struct hf_local *local = &core->local[i];
     uint32_t silence_ms = core->state.spec.cluster.disk_silence_ms;
     uint64_t at = local->key_ok_ms + silence_ms;
-    bool no_path = silence_ms && core->now_ms >= at && core->state.spec.instances[i].disk_count &&
-                   counts(core, i, HF_STEP_DISK_IO);
+    bool watched =
+        silence_ms && core->state.spec.instances[i].disk_count && counts(core, i, HF_STEP_DISK_IO);
+    if (watched && !local->no_path)
+        at = after_pause(core, at);
+    bool no_path = watched && core->now_ms >= at;
+    /* The earlier timer reveals a pause that ends just after the deadline. */
+    uint64_t lead_ms = watched ? 2 * HF_LATE_MS : 0;
     if (core->now_ms < at)
-        hf_wake_at(core, at);
+        hf_wake_at(core, core->now_ms + lead_ms < at ? at - lead_ms : at);
     local->report |= no_path != local->no_path;
     local->no_path = no_path;
 }
