@@ -7,6 +7,8 @@ from support.world import expect, wait_until
 from . import phrases
 
 CLUSTER = "layers"
+# A pvmove holds up the disk heartbeat. If a second lab also starves the owner for 4 s, the instance fails over.
+ALONE = ("volume_group_changes_online",)
 
 
 def _power_cut(world):

@@ -3,6 +3,7 @@
 from . import layers
 
 CLUSTER = "layers-systemd"
+ALONE = ("systemd_volume_group_changes_online",)    # see layers.py
 
 
 def test_systemd_does_not_activate_volumes_at_boot(world):
