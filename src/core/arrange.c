@@ -135,14 +135,15 @@ static void sum_up(struct hf_arrange *arrange)
     }
 }
 
-/* Whether, of the group of i, somebody is on this node and stays there. */
+/* Whether another instance of i's group runs on this node and stays there. One that is only moving
+ * there does not count, because it needs such an instance itself. */
 static bool somebody_stays(const struct hf_core *core, uint16_t i, uint8_t node)
 {
     const struct hf_arrange *arrange = &core->arrange;
     for (unsigned k = 0; k < core->order_count; k++) {
         uint16_t j = core->order[k];
         if (j != i && core->relations.leader[j] == core->relations.leader[i] &&
-            arrange->at[j] == node && arrange->node[j] == node)
+            hf_arrange_runs_at(arrange, j) == node && arrange->node[j] == node)
             return true;
     }
     return false;
@@ -155,7 +156,8 @@ static void part_with_leavers(struct hf_core *core)
     struct hf_arrange *arrange = &core->arrange;
     for (uint16_t k = 0; k < arrange->count; k++) {
         uint16_t i = arrange->slot[k];
-        bool comes = arrange->need[i] == HF_NEED_HOMELESS || arrange->need[i] == HF_NEED_LATER;
+        bool comes = arrange->need[i] == HF_NEED_HOMELESS || arrange->need[i] == HF_NEED_LATER ||
+                     (arrange->need[i] == HF_NEED_MOVING && !HF_PLANTED(MOVE_JOINS_DISPLACED));
         bool torn = core->relations.grouped[i] && !arrange->problem.instances[k].together_with;
         if (comes && torn && arrange->node[i] != HF_NODE_NONE &&
             !somebody_stays(core, i, arrange->node[i])) {

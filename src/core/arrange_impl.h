@@ -20,6 +20,8 @@ unsigned hf_arrange_order(const struct hf_core *core, uint16_t instance, uint64_
 /* arrange_problem.c: the question for the optimiser, from the needs. False: what somebody began
  * early was called off, and the needs are others. */
 bool hf_arrange_problem(struct hf_core *core);
+/* The node on which the instance runs and holds capacity; HF_NODE_NONE if it does not run. */
+uint8_t hf_arrange_runs_at(const struct hf_arrange *arrange, uint16_t i);
 
 /* arrange_simple.c: the simple rule, into arrange.simple. True: everybody has a place. */
 bool hf_arrange_simple(struct hf_core *core);

@@ -36,8 +36,7 @@ static int32_t class_of(const struct hf_core *core, uint16_t i)
     return HF_PLANTED(EQUAL_IS_STOPPED) ? 2 * priority : 2 * priority + runs;
 }
 
-/* Where it is, as far as room is concerned that it need not ask for. */
-static uint8_t runs_at(const struct hf_arrange *arrange, uint16_t i)
+uint8_t hf_arrange_runs_at(const struct hf_arrange *arrange, uint16_t i)
 {
     if (arrange->need[i] == HF_NEED_PLACED)
         return arrange->at[i];
@@ -74,8 +73,8 @@ static uint64_t nodes_of_mates(struct hf_core *core, uint16_t i)
         uint16_t j = core->order[k];
         if (j == i || core->relations.leader[j] != core->relations.leader[i])
             continue;
-        nodes |=
-            hf_bit(hf_arrange_away(core, j)) | hf_bit(arrange->at[j]) | hf_bit(runs_at(arrange, j));
+        nodes |= hf_bit(hf_arrange_away(core, j)) | hf_bit(arrange->at[j]) |
+                 hf_bit(hf_arrange_runs_at(arrange, j));
     }
     return nodes;
 }
@@ -84,8 +83,8 @@ static uint64_t nodes_of_mates(struct hf_core *core, uint16_t i)
  * another of them. */
 static bool is_torn(struct hf_core *core, uint16_t i)
 {
-    uint64_t nodes =
-        nodes_of_mates(core, i) | hf_bit(core->arrange.at[i]) | hf_bit(runs_at(&core->arrange, i));
+    uint64_t nodes = nodes_of_mates(core, i) | hf_bit(core->arrange.at[i]) |
+                     hf_bit(hf_arrange_runs_at(&core->arrange, i));
     return (nodes & (nodes - 1)) || (nodes & ~hf_up_nodes(core));
 }
 
@@ -124,7 +123,7 @@ static uint64_t owners_of(struct hf_core *core, uint16_t i)
 {
     const struct hf_arrange *arrange = &core->arrange;
     if (is_bound(core, i))
-        return hf_bit(runs_at(arrange, i));
+        return hf_bit(hf_arrange_runs_at(arrange, i));
     uint64_t owners = (usable_nodes(core, i) & ~closed_to_copy(core, i)) | hf_bit(arrange->at[i]);
     if (arrange->need[i] == HF_NEED_LEAVING)
         owners |= hf_bit(arrange->here[i]);
@@ -133,8 +132,8 @@ static uint64_t owners_of(struct hf_core *core, uint16_t i)
     /* What others join must not leave in the same decision. */
     if (arrange->need[i] == HF_NEED_PLACED)
         return hf_bit(arrange->at[i]);
-    return owners &
-           (nodes_of_mates(core, i) | hf_bit(runs_at(arrange, i)) | hf_bit(arrange->at[i]));
+    return owners & (nodes_of_mates(core, i) | hf_bit(hf_arrange_runs_at(arrange, i)) |
+                     hf_bit(arrange->at[i]));
 }
 
 static void put_instance(struct hf_core *core, uint16_t i)
@@ -212,7 +211,7 @@ static void put_nodes(struct hf_core *core)
     memset(arrange->planned, 0, sizeof(arrange->planned));
     for (uint16_t k = 0; k < arrange->count; k++) {
         uint16_t i = arrange->slot[k];
-        uint8_t at = runs_at(arrange, i);
+        uint8_t at = hf_arrange_runs_at(arrange, i);
         for (unsigned r = 0; r < HF_RESOURCES; r++) {
             int64_t demand = (int64_t)hf_demand(&core->state, i, r);
             all[r] += demand;
@@ -268,7 +267,7 @@ static bool check_movers(struct hf_core *core)
     struct hf_arrange *arrange = &core->arrange;
     bool suits = true;
     for (unsigned k = 0; k < core->order_count; k++)
-        arrange->node[core->order[k]] = runs_at(arrange, core->order[k]);
+        arrange->node[core->order[k]] = hf_arrange_runs_at(arrange, core->order[k]);
     for (unsigned k = 0; k < core->order_count; k++) {
         uint16_t i = core->order[k];
         if (arrange->need[i] != HF_NEED_MOVING)
