@@ -40,6 +40,7 @@
     X(REGIME_OF_TOO_FEW, 3000, "a regime is opened by too few")                                    \
     X(VOTE_NOT_DURABLE, 0, "votes are added without waiting for the last one to be durable")       \
     X(JOIN_NOT_KNOWN, 1000, "a node is let in that others do not know of")                         \
+    X(JOIN_BEFORE_DROPPED, 0, "a node gets the ID of a removed node that is still in the ring")    \
     X(MOVE_JOINS_DISPLACED, 0, "an instance moves to a member of its group that is being stopped") \
     X(CLOCK_BACK_PUTS_OFF, 0, "a clock that goes back puts off what was promised")                 \
     X(CLOCK_AHEAD_SHORTENS, 0, "a clock that runs ahead shortens the wait for a fence")            \

@@ -187,6 +187,11 @@ static void decide_join(struct hf_core *core, const struct hf_head *head, struct
     uint8_t slot = hf_node_free_slot(&core->state, head->text);
     change->reason = slot != HF_NODE_NONE ? may_join(core, HF_NODE_NONE)
                                           : hf_reason_make(HF_REASON_CLUSTER_FULL);
+    /* The removed node with this ID is still in the ring. Members would differ on whether their
+     * corosync.conf lists it, and no reload would wait for them (hf_core_reload_awaits). */
+    if (change->reason.code == HF_REASON_NONE && core->quorum.nodes & hf_bit(slot) &&
+        !HF_PLANTED(JOIN_BEFORE_DROPPED))
+        change->reason = hf_reason_make(HF_REASON_VOTES_BUSY);
     if (change->reason.code != HF_REASON_NONE)
         return;
     change->type = HF_CHANGE_NODE_ADD;
