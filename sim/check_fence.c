@@ -31,6 +31,14 @@ static bool hangs(const struct sim_node *node, uint16_t i)
     return lane->id && lane->step != HF_STEP_INSPECT && node->core->now_ms > lane->since_ms + 2000;
 }
 
+/* The core has removed the address and tried to kill the server, which waits for a hung disk. */
+static bool survives_kill(const struct sim_world *world, uint8_t n, uint16_t i)
+{
+    const struct hf_local *local = &world->node[n].core->local[i];
+    return local->kill && local->unclean && !world->node[n].real[i].address &&
+           sim_disk_hangs(world, n, i);
+}
+
 /* A node whose key another one took away clears up as well, as fast as its steps allow. */
 void sim_check_fenced(struct sim_world *world, uint8_t n, uint16_t i)
 {
@@ -70,7 +78,8 @@ void sim_check_i7(struct sim_world *world)
         for (uint16_t i = 0; i < world->instance_end; i++) {
             struct sim_real *real = &node->real[i];
             /* A step that hangs is not the core's: what it can do then is the watchdog's part. */
-            if (hangs(node, i) || sim_may_outlive_quorum(world, n, i)) {
+            if (hangs(node, i) || survives_kill(world, n, i) ||
+                sim_may_outlive_quorum(world, n, i)) {
                 real->stuck_us = world->now;
                 continue;
             }
