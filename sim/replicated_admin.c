@@ -214,11 +214,16 @@ void sim_replicated_administer(struct sim_world *world, bool overdue)
         ask(world, HF_VERB_ONLINE, 0, HF_NODE_NONE);
     if (overdue && !serves && family->damaged && longest_intact(world, state))
         ask(world, HF_VERB_PROMOTE, longest_intact(world, state), HF_NODE_NONE);
-    /* In format 3 a promotion does not accept older data. That takes `offline` and `online`. */
+    /* In format 3 a promotion does not accept older data. That takes `offline` and `online`, which
+     * are also the only way out if the other members are being rebuilt. */
     uint16_t leader = hf_copy_leader(state, 0);
-    if (overdue && !family->has_history && family->member[leader].accepted &&
+    bool alone = family->member[leader].restored && !family->member[leader].accepted &&
+                 !longest_intact(world, state);
+    if (overdue && !family->has_history && (family->member[leader].accepted || alone) &&
         state->instances[leader].stamp.refused &&
         state->instances[leader].copy.role == HF_COPY_PRIMARY) {
+        if (alone)
+            world->family->acknowledged = family->member[leader].log;
         ask(world, HF_VERB_OFFLINE, leader, HF_NODE_NONE);
         sim_replicated_pass(world, SIM_S);
         ask(world, HF_VERB_ONLINE, leader, HF_NODE_NONE);
