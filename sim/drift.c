@@ -112,4 +112,8 @@ void sim_drift_promote(struct sim_world *world, uint16_t i, uint16_t why)
         sim_violation(world, "I2: member %u is promoted without row %u (%s)", i,
                       world->family->drift.row, hf_reason_word(why));
     member->log.drift = skips ? SIM_OVERRIDDEN : SIM_INTACT;
+    /* The later commits of this member do not acknowledge a row that it has skipped. */
+    struct sim_family *family = world->family;
+    family->drift.excused |=
+        skips && family->acknowledged_of[family->drift.writer % SIM_WRITERS] < family->drift.row;
 }
