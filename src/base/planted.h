@@ -42,6 +42,7 @@
     X(JOIN_NOT_KNOWN, 1000, "a node is let in that others do not know of")                         \
     X(JOIN_BEFORE_DROPPED, 0, "a node gets the ID of a removed node that is still in the ring")    \
     X(MOVE_JOINS_DISPLACED, 0, "an instance moves to a member of its group that is being stopped") \
+    X(OLD_FORMAT_HIDES_STALL, 0, "before format 5, only a voter can report a blocked primary")     \
     X(CLOCK_BACK_PUTS_OFF, 0, "a clock that goes back puts off what was promised")                 \
     X(CLOCK_AHEAD_SHORTENS, 0, "a clock that runs ahead shortens the wait for a fence")            \
     X(TIME_STANDS_STILL, 2000, "history waits for a clock that ran ahead")                         \

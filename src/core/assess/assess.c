@@ -271,6 +271,18 @@ static bool may_commit_unseen(const struct hf_assessment *a)
     return down >> a->lead & 1 && rule.needed && hf_rule_is_met(rule, (uint8_t)down);
 }
 
+/* Before format 5, the primary's node excuses a silent replica by not reporting it. If commits need
+ * that replica and it is not attached, they have stopped in any case. */
+static bool is_excused(const struct hf_assessment *a, unsigned k)
+{
+    uint64_t said = a->evidence.of[a->lead].said;
+    bool unreported = a->state->format < HF_FORMAT_FIFTH && said & HF_SAID_IN_FORCE &&
+                      !(said & (HF_SAID_ATTACHED(k) | HF_SAID_SILENT(k))) &&
+                      hf_copy_is_replicated(a->state, a->leader) &&
+                      hf_member_is_needed(a->state, a->members[k]);
+    return a->evidence.excused >> k & 1 || (unreported && !HF_PLANTED(OLD_FORMAT_HIDES_STALL));
+}
+
 /* A replica that is neither in contact nor synchronized may be the one at fault, unless the
  * primary fails its own test. A replica that fails that test gives no verdict, but still sees a
  * blocked port. So does any other node, which counts if no client reaches the primary either. */
@@ -292,7 +304,7 @@ static void assess_stall(struct hf_assessment *a)
             continue;
         if (votes && answers && !stalls && !(behind_port && own->said & HF_SAID_NO_COMMITS))
             return;
-        bool credible = votes || answers || a->evidence.excused >> k & 1;
+        bool credible = votes || answers || is_excused(a, k);
         witness = stalls && credible ? a->members[k] : witness;
         running |= (unsigned)votes << k;
         stalled |= (unsigned)(votes && stalls) << k;
