@@ -60,7 +60,8 @@ def test_copies_are_drilled_and_their_loss_is_told(world):
            "databases adds a note about the promoted replica")
     world.lab.renew(family.lun("orders"))
     _nothing_fails(family)
-    family.run("offline", "orders-copy", "--yes")       # it alone is kept, as holdfast-promote(1) says
+    for name in ("orders", "orders-copy"):      # see "Remove the former primary" in the manual
+        family.run("offline", name, "--yes")
     refused = family.attempt("apply", "-", "--yes", stdin=family.yaml(["orders"]).replace("required: 1", ""))
     expect(refused.rc != 0 and "holdfast-promote" in refused.err, f"the way on is named: {refused}")
     family.copies = ""
