@@ -254,6 +254,32 @@ def _fail_over_past(world, orders, bad):
     expect(orders.verification() == {"full"} and orders.primary() != bad, "the primary has a good certificate")
 
 
+def _expect_refused_move(world, node, bad):
+    refused = world.cluster.attempt(node, "move", "orders", bad, "--yes", "--json")
+    expect(refused.rc and "certificate-rejected" in refused.out + refused.err, f"the move is refused: {refused}")
+
+
+def _set_power(world, orders, node, on, asked):
+    (world.lab.power_on if on else world.lab.power_off)(node)
+    wait_until(lambda: (orders.members(asked)[node]["phase"] == "online") == on, DEADLINE_S,
+               f"the member is {'back' if on else 'lost'}")
+
+
+def _moves_are_refused(world, orders, bad):
+    """Also on a node that has only just joined, and while a node is down."""
+    third, = orders.members().keys() - {orders.primary(), bad}
+    world.lab[third].sync()
+    _set_power(world, orders, third, False, bad)
+    _set_power(world, orders, third, True, bad)
+    _expect_refused_move(world, third, bad)
+    orders.wait_healthy()
+    world.lab[third].sync()
+    _set_power(world, orders, third, False, bad)
+    _expect_refused_move(world, bad, bad)
+    _set_power(world, orders, third, True, bad)
+    orders.wait_healthy()
+
+
 def _member_without_good_files(world, orders, company):
     replica = _replica(orders)
     company.install(world, "brief", [ADDRESS, *NODES], nodes=(replica,), days_left=30 / 86400)
@@ -275,8 +301,8 @@ def _member_without_good_files(world, orders, company):
     _wait_warning(orders, f"clients with that file reject {replica}")
     expect(orders.verification() == {"full"}, "a member with another authority verifies the primary")
     _fail_over_past(world, orders, replica)
-    refused = world.cluster.attempt("db1", "move", "orders", replica, "--yes", "--json")
-    expect(refused.rc and "certificate-rejected" in refused.out + refused.err, f"the move is refused: {refused}")
+    _expect_refused_move(world, "db1", replica)
+    _moves_are_refused(world, orders, replica)
     orders.run("move", "orders", replica, "--yes", "--force")
     expect(orders.verification() == {"full"}, "the replicas verify a primary with another authority")
     _repair(world, orders, company)
