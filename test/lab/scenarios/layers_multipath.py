@@ -3,6 +3,7 @@
 from . import layers
 
 CLUSTER = "layers-paths"
+ALONE = ("layouts_over_multipath",)     # Beside a second lab, udev can need over 90 s to assemble the devices.
 
 
 def test_layouts_over_multipath(world):

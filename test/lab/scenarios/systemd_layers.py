@@ -3,7 +3,8 @@
 from . import layers
 
 CLUSTER = "layers-systemd"
-ALONE = ("systemd_volume_group_changes_online",)    # see layers.py
+# See layers.py for the first. In the second, an owner whose daemon is starved while a node joins stops its instances.
+ALONE = ("systemd_volume_group_changes_online", "systemd_layouts_survive_faults")
 
 
 def test_systemd_does_not_activate_volumes_at_boot(world):
