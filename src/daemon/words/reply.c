@@ -136,6 +136,13 @@ json_t *hf_control_unhealthy(const char *member)
         "cannot switch over: the server or the disk of %s fails its health check", member);
 }
 
+json_t *hf_control_moved_meanwhile(const char *instance)
+{
+    return hf_control_errorf(
+        "not-moved", "Run `holdfast status` to see where the instance is running.",
+        "%s was not moved because it stopped or changed nodes in the meantime", instance);
+}
+
 json_t *hf_control_apply_fails(const char *member)
 {
     return hf_control_errorf("copy-cut-off",

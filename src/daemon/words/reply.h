@@ -38,6 +38,8 @@ json_t *hf_control_unhealthy(const char *member);
 json_t *hf_control_slots_missing(const char *member, const char *slots);
 /* The same for an instance in the status, and the name of the target node. */
 json_t *hf_control_refuse_slots(const json_t *instance, const char *target);
+/* The refusal of a delayed move whose instance has failed over or stopped. */
+json_t *hf_control_moved_meanwhile(const char *instance);
 
 /* A text from outside as a JSON string: what is not UTF-8 or not printable becomes '?'. NULL gives
  * null. */

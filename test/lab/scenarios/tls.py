@@ -254,9 +254,10 @@ def _fail_over_past(world, orders, bad):
     expect(orders.verification() == {"full"} and orders.primary() != bad, "the primary has a good certificate")
 
 
-def _expect_refused_move(world, node, bad):
-    refused = world.cluster.attempt(node, "move", "orders", bad, "--yes", "--json")
-    expect(refused.rc and "certificate-rejected" in refused.out + refused.err, f"the move is refused: {refused}")
+def _expect_refused_move(world, node, bad, *more):
+    for argv in (["move", "orders", bad], ["promote", f"orders@{bad}"], *more):
+        refused = world.cluster.attempt(node, *argv, "--yes", "--json")
+        expect(refused.rc and "certificate-rejected" in refused.out + refused.err, f"{argv} is refused: {refused}")
 
 
 def _set_power(world, orders, node, on, asked):
@@ -275,7 +276,7 @@ def _moves_are_refused(world, orders, bad):
     orders.wait_healthy()
     world.lab[third].sync()
     _set_power(world, orders, third, False, bad)
-    _expect_refused_move(world, bad, bad)
+    _expect_refused_move(world, bad, bad, ["move", "orders"])
     _set_power(world, orders, third, True, bad)
     orders.wait_healthy()
 

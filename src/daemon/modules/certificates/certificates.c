@@ -10,13 +10,13 @@
 #include <glob.h>
 #include <stdio.h>
 #include <string.h>
-#include <strings.h>
 #include <time.h>
 
 #include "base/cut.h"
 #include "base/file.h"
 #include "core/codec.h"
 #include "daemon/modules/certificates/authority.h"
+#include "daemon/modules/certificates/moves.h"
 #include "daemon/modules/certificates/policy.h"
 #include "daemon/modules/eligibility/eligibility.h"
 #include "daemon/modules/node_report/node_report.h"
@@ -45,6 +45,7 @@ struct certificates {
     bool was_member; /* at the previous tick */
     uint16_t used;   /* servers above this were never used */
     json_t *results, *minimums;
+    struct hf_tls_moves moves;
     struct server servers[HF_INSTANCES_MAX];
 };
 
@@ -298,6 +299,7 @@ static void on_tick(struct hf_host *host)
     all->was_member = member;
     for (uint16_t i = 0; i < all->used; i++)
         tend(all, i, new_authority);
+    hf_tls_moves_tick(host, &all->moves, all->minimums);
     if (all->offer_in_s && --all->offer_in_s == 0)
         hf_node_authority_offer(&all->authority);
 }
@@ -432,38 +434,19 @@ static void on_warn(struct hf_host *host, json_t *warnings)
     }
 }
 
-/* Refuses a move if clients would reject every member that it could choose. */
+/* ---- Hooks ---- */
+
 static bool on_intercept(struct hf_host *host, uint64_t connection, const json_t *json,
                          const struct hf_control_request *request)
 {
-    const struct certificates *own = HF_STATE(host, certificates);
-    const struct hf_state *state = hf_core_state(host->core);
-    (void)json;
-    if (request->verb != HF_CONTROL_MOVE || request->force)
-        return false;
-    uint16_t i = hf_spec_find_instance(&state->spec, request->instance);
-    if (i == HF_INSTANCE_NONE || !hf_copy_is_replicated(state, i))
-        return false;
-    struct hf_tls_members all = hf_tls_members_of(host, own->minimums, i);
-    const char *bad = NULL;
-    for (unsigned k = 0; all.view.primary && k < all.view.count; k++) {
-        const char *node = node_of(state, all.members[k]);
-        if (all.view.reports[k] == all.view.primary ||
-            (request->node[0] && strcasecmp(request->node, node) != 0))
-            continue;
-        if (!hf_tls_is_untrusted(&all.view, all.view.reports[k], false))
-            return false;
-        bad = node;
-    }
-    if (bad)
-        hf_host_answer(
-            host, connection,
-            hf_control_errorf("certificate-rejected",
-                              "Fix the certificate first; `holdfast status` names the cause. With "
-                              "--force, clients that verify the server cannot connect.",
-                              "cannot move %s: clients reject the certificate on %s",
-                              request->instance, bad));
-    return bad != NULL;
+    struct certificates *all = HF_STATE(host, certificates);
+    return hf_tls_moves_intercept(host, &all->moves, all->minimums, connection, json, request);
+}
+
+static void on_hangup(struct hf_host *host, uint64_t connection)
+{
+    struct certificates *all = HF_STATE(host, certificates);
+    hf_tls_moves_hangup(&all->moves, connection);
 }
 
 static int on_open(struct hf_host *host)
@@ -478,6 +461,7 @@ static int on_open(struct hf_host *host)
 static void on_close(struct hf_host *host)
 {
     struct certificates *all = HF_STATE(host, certificates);
+    hf_tls_moves_close(&all->moves);
     json_decref(all->results);
     json_decref(all->minimums);
     json_decref(all->authority.offered);
@@ -494,6 +478,7 @@ const struct hf_module hf_certificates_module = {
     .action = on_action,
     .prepare = on_prepare,
     .intercept = on_intercept,
+    .hangup = on_hangup,
     .members = on_members,
     .message = on_message,
     .report = on_report,

@@ -166,11 +166,7 @@ static void resume_command(struct premove *premove, struct waiting *waiting)
     if (parsed && waiting->seconds < SLOTS_S && waits_for_slots(premove, waiting, &request))
         return;
     if (parsed && !is_unchanged(premove, waiting, &request)) {
-        refuse(premove, waiting,
-               hf_control_errorf(
-                   "not-moved", "Run `holdfast status` to see where the instance is running.",
-                   "%s was not moved because it stopped or changed nodes in the meantime",
-                   request.instance));
+        refuse(premove, waiting, hf_control_moved_meanwhile(request.instance));
         return;
     }
     json_t *command = json_incref(waiting->command);
